@@ -223,6 +223,17 @@ impl LogEngine {
         self.engine.counters.read()
     }
 
+    /// A number that identifies the batch that is being written or synced, if there is one.
+    #[doc(hidden)]
+    pub fn batch_in_progress(&self) -> Option<u64> {
+        let steps = self
+            .engine
+            .counters
+            .steps
+            .load(std::sync::atomic::Ordering::Relaxed);
+        (steps % 2 == 1).then_some(steps)
+    }
+
     /// Bytes that the file system of the logs has left. Blocks.
     pub(crate) fn free_bytes(&self) -> io::Result<u64> {
         self.engine.disk.free_bytes()

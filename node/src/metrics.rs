@@ -18,7 +18,7 @@ use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::{ConstGauge, Gauge};
 use prometheus_client::registry::{Registry, Unit};
-use yunbase_base::cluster::map::SharedMap;
+use yunbase_base::cluster::map::{ClusterMap, SharedMap};
 use yunbase_cluster::peer::resident_bytes;
 use yunbase_consensus::{DiskRoom, Host, LogEngine, NodeId};
 use yunbase_faas::NodeFunctions;
@@ -29,6 +29,9 @@ use yunbase_realtime::metrics::Counters;
 use yunbase_router::Router;
 
 pub(crate) use self::traffic::Traffic;
+
+/// From this feature level, a call can be repeated while its first node is silent.
+const TAKEOVER_LEVEL: u32 = 4;
 
 /// The node as `/readyz` and `/metrics` show it.
 pub struct NodeHealth {
@@ -71,6 +74,32 @@ fn gauge(value: impl TryInto<i64>) -> ConstGauge {
     ConstGauge::new(value.try_into().unwrap_or(i64::MAX))
 }
 
+impl NodeHealth {
+    /// Whether the groups of a starting node are usable. Later, its fitness alone decides.
+    fn check_groups(&self, map: &ClusterMap) -> Result<(), String> {
+        for id in (0..map.placements.len() as u32).map(GroupId) {
+            if !map.belongs(id, self.node_id) {
+                continue;
+            }
+            let group = self
+                .router
+                .group(id)
+                .ok_or_else(|| format!("group {id} has not been opened yet"))?;
+            if group.leader().is_none() {
+                return Err(format!("group {id} has no leader"));
+            }
+            let members = group.status().members;
+            if yunbase_cluster::votes::awaits_vote(&self.map, id, &members.voters, self.node_id) {
+                return Err(format!("group {id} is still being copied to this node"));
+            }
+            if members.changing {
+                return Err(format!("group {id} has a membership change in progress"));
+            }
+        }
+        Ok(())
+    }
+}
+
 impl Health for NodeHealth {
     fn ready(&self) -> Result<(), String> {
         let map = self.map.get();
@@ -96,41 +125,31 @@ impl Health for NodeHealth {
                 "the access key from the configuration has not been created yet".to_owned(),
             );
         }
-        let was_ready = self.was_ready.load(Ordering::Relaxed);
-        for (id, placement) in (0..).map(GroupId).zip(&map.placements) {
-            let group = self.router.group(id);
-            // A node that is in service forwards the requests of groups that are only now being created or copied here.
-            let is_arriving = was_ready
-                && !group.as_ref().is_some_and(|group| {
-                    group.group().is_member() && group.status().applied > Some(0)
-                });
-            if is_arriving || !map.belongs(id, self.node_id) {
-                continue;
-            }
-            let group = group.ok_or_else(|| format!("group {id} has not been opened yet"))?;
-            if group.leader().is_none() {
-                return Err(format!("group {id} has no leader"));
-            }
-            let contact = self.router.contact(id);
-            if contact.is_some_and(|contact| contact.is_lost()) {
-                return Err(format!("this node cannot reach a majority of group {id}"));
-            }
-            if was_ready {
-                continue;
-            }
-            let members = group.status().members;
-            if placement.voters.contains(&self.node_id) && !members.voters.contains(&self.node_id) {
-                return Err(format!("group {id} is still being copied to this node"));
-            }
-            if members.changing {
-                return Err(format!("group {id} has a membership change in progress"));
-            }
+        let fitness = self.map.fitness();
+        if fitness.is_stopping() {
+            return Err("this node is stopping".to_owned());
         }
-        self.was_ready.store(true, Ordering::Relaxed);
+        if let Some(reason) = fitness.withdrawal() {
+            return Err(reason);
+        }
+        if !self.was_ready.load(Ordering::Relaxed) {
+            self.check_groups(&map)?;
+            self.was_ready.store(true, Ordering::Relaxed);
+        }
         if self.functions.is_warming_up() {
             return Err("the functions that were in use are still being loaded".to_owned());
         }
         Ok(())
+    }
+
+    fn has_silent_peer(&self) -> bool {
+        let verdicts = self.map.fitness().verdicts();
+        self.map.lifecycle().level() >= TAKEOVER_LEVEL
+            && !self.map.fitness().is_withdrawn()
+            && verdicts
+                .nodes
+                .values()
+                .any(|one| one.is_silent && !one.is_heard_by_others)
     }
 
     fn metrics(&self) -> String {

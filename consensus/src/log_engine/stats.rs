@@ -36,6 +36,8 @@ pub struct LogStats {
 
 #[derive(Debug, Default)]
 pub(crate) struct Counters {
+    /// Raised before and after each batch, so it is odd while one is on its way to the disk.
+    pub(crate) steps: AtomicU64,
     pub(crate) writes: AtomicU64,
     pub(crate) syncs: AtomicU64,
     pub(crate) operations: AtomicU64,

@@ -93,8 +93,10 @@ impl Writer {
 
     /// Writes one batch and completes its operations.
     pub(crate) fn commit(&mut self, batch: Vec<Queued>) {
+        Counters::add(&self.counters.steps, 1);
         let written = self.write(&batch);
         let result = written.and_then(|()| self.sync(&batch));
+        Counters::add(&self.counters.steps, 1);
         self.conclude(batch, &result);
     }
 

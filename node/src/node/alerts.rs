@@ -109,6 +109,19 @@ pub(super) fn start(node: &Replication, services: &Services) {
         },
     );
 
+    let backups = services.backups.clone();
+    let kinds = &[Kind::BackupFolderLost];
+    alerts.probe("probe-backup-folder", kinds, move || {
+        let backups = backups.clone();
+        async move {
+            let lost = Condition::of_node(Kind::BackupFolderLost, 0, 0);
+            match backups.lost_folder().await {
+                Ok(folder) => Observation::from_iter(folder.map(|path| lost.about(&path))),
+                Err(_) => Observation::unknown(),
+            }
+        }
+    });
+
     let (map, functions) = (node.map.clone(), services.functions.clone());
     alerts.probe("probe-timers", &[Kind::TimerAhead], move || {
         let environments = map.get().environments.keys().cloned().collect();

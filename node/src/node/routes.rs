@@ -45,7 +45,7 @@ use yunbase_net::connections::Connections;
 use yunbase_net::head::PublicUrl;
 use yunbase_net::http::{HttpLimits, Port, Tls, serve_port};
 use yunbase_net::member_origins::MemberOrigins;
-use yunbase_net::{cors, health, own_cors};
+use yunbase_net::{cors, health, own_cors, relay};
 use yunbase_policy::{Enforced, PolicyService};
 use yunbase_realtime as realtime;
 use yunbase_s3 as s3;
@@ -129,6 +129,7 @@ pub(super) fn serve(
         let monitoring = gateway::with_no_store(monitoring);
         jobs.push(serve("metrics-port", listener, monitoring, port));
     }
+    node.map.fitness().begin_serving();
     Ok(tokio::spawn(async move {
         futures::future::join_all(jobs).await;
     }))
@@ -167,8 +168,8 @@ fn routes(
     let wechat = wechat::mount(node, services, authenticator.clone(), app_routes);
     let inside = gateway::with_named_errors(wechat.routes.clone());
     services.inside.open(with_public_url(node, inside));
-    let for_apps = (wechat.routes)
-        .merge(services.realtime.routes())
+    let for_apps = wechat.routes.merge(services.realtime.routes());
+    let for_apps = relay::refusing_when_withdrawn(for_apps, node.map.fitness().clone())
         .merge(operators::wechat_sign_in::router(
             services.operators.clone(),
         ))
@@ -267,8 +268,11 @@ fn routes(
     let map = node.map.clone();
     let console = console::pages(members, Box::new(move |env| map.has_env(env)));
     // The last router answers unknown paths, and apps must be able to read that response.
-    let routes = for_operators.merge(console).merge(for_apps);
-    Ok(with_public_url(node, routes))
+    let for_apps = services
+        .relay
+        .clone()
+        .around(with_public_url(node, for_apps));
+    Ok(with_public_url(node, for_operators.merge(console)).merge(for_apps))
 }
 
 fn backends(node: &Replication, services: &Services) -> Arc<gateway::Backends> {

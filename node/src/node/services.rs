@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
-use yunbase_backup_service::{Age, Disks, LocalCluster};
+use yunbase_backup_service::{Age, Disks, FolderPeers, LocalCluster};
 use yunbase_base::system_store::{Layout, SystemStore};
 
 use tokio::sync::watch;
@@ -27,6 +27,7 @@ use yunbase_insight::InsightPeers;
 use yunbase_net::connections::Connections;
 use yunbase_net::inside::Inside;
 use yunbase_net::port_metrics::PortMetrics;
+use yunbase_net::relay::Relay;
 use yunbase_policy::Enforcer;
 use yunbase_realtime as realtime;
 use yunbase_realtime::Realtime;
@@ -61,6 +62,7 @@ pub(super) struct Services {
     pub(super) tunnels: Arc<Tunnels>,
     pub(super) streams: Arc<Connections>,
     pub(super) port_metrics: PortMetrics,
+    pub(super) relay: Arc<Relay>,
     pub(super) reachability: watch::Sender<Reachability>,
     /// The system collections of all environments.
     pub(super) documents: SystemStore,
@@ -153,6 +155,10 @@ impl Services {
             files: files.clone(),
             map: map.clone(),
             keys: keys.clone(),
+            peers: FolderPeers {
+                node: identity.node_id,
+                endpoints: node.endpoints.clone(),
+            },
             disks: Disks::new(
                 router.recorder().clone(),
                 InsightPeers::new(identity.node_id, map.clone(), node.endpoints.clone()),
@@ -205,6 +211,7 @@ impl Services {
             tunnels,
             streams: Connections::new(streams_max, per_address_max.min(streams_max.div_ceil(2))),
             port_metrics: PortMetrics::default(),
+            relay: Relay::new(node.map.clone(), node.endpoints.clone()),
             reachability: watch::Sender::default(),
             key_is_settled: Arc::default(),
         })
@@ -235,7 +242,7 @@ fn functions(
 
 fn watches(node: &Replication, keys: &Arc<dyn KeyDirectory>, auth: &Arc<Auth>) -> Realtime {
     let by_keys = realtime::access::KeysOnly(keys.clone());
-    Realtime::new(
+    let realtime = Realtime::new(
         node.handle(),
         Arc::new(ByRules::new(by_keys, node.router.clone(), auth.clone())),
         keys.clone(),
@@ -243,5 +250,11 @@ fn watches(node: &Replication, keys: &Arc<dyn KeyDirectory>, auth: &Arc<Auth>) -
         realtime::limits::Limits::default(),
         node.scan_threads.clone(),
         node.stopping.clone(),
-    )
+    );
+    let map = node.map.clone();
+    realtime.close_when(move || {
+        let map = map.clone();
+        Box::pin(async move { map.fitness().out_of_service().await })
+    });
+    realtime
 }

@@ -30,7 +30,7 @@ pub struct StatusCommand {
     /// Output format.
     #[arg(short = 'o', value_parser = ["table", "json", "jsonl"], default_value = "table")]
     output: String,
-    /// Exit with 1 if the cluster is degraded: a node is down, a disk is full or has failed, files lack copies, or a job keeps failing
+    /// Exit with 1 if the cluster is degraded: a node is down or unfit, a disk is full or has failed, files lack copies, or a job keeps failing
     #[arg(long)]
     check: bool,
     /// List every background job in the table, not only those that have failed

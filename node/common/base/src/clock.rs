@@ -1,6 +1,14 @@
 //! Wall-clock time. Components take a [`Clock`], so that tests can control it.
 
-use std::time::{SystemTime, UNIX_EPOCH};
+use std::sync::LazyLock;
+use std::sync::atomic::{AtomicI64, Ordering};
+use std::time::{Instant, SystemTime, UNIX_EPOCH};
+
+/// A clock that differs by more from those of the majority is wrong. Tokens and signatures tolerate this much.
+pub const SKEW_MS_MAX: u64 = 30_000;
+
+/// The time of the majority minus [`monotonic_ms`]; 0 while there is no majority.
+static AGREED_OFFSET_MS: AtomicI64 = AtomicI64::new(0);
 
 /// A source of wall-clock time.
 pub trait Clock: Send + Sync + 'static {
@@ -8,7 +16,7 @@ pub trait Clock: Send + Sync + 'static {
     fn now_unix_ms(&self) -> i64;
 }
 
-/// The clock of the machine.
+/// The clock of [`now_ms`].
 #[derive(Debug, Clone, Copy, Default)]
 pub struct SystemClock;
 
@@ -38,8 +46,29 @@ pub fn utc_date(unix_seconds: u64) -> String {
     format!("{year:04}-{month:02}-{day:02}")
 }
 
-/// Milliseconds since 1970: the clock that commands are stamped with.
+/// Milliseconds since 1970: the clock that commands are stamped with. If the machine's clock is wrong, this is the time of the
+/// majority of the nodes, from the first reading after a step.
 pub fn now_ms() -> i64 {
+    let (own, offset) = (machine_ms(), AGREED_OFFSET_MS.load(Ordering::Relaxed));
+    let agreed = (offset != 0).then(|| monotonic_ms().saturating_add(offset));
+    agreed
+        .filter(|agreed| agreed.abs_diff(own) > SKEW_MS_MAX)
+        .unwrap_or(own)
+}
+
+/// Sets the time on which a majority of the nodes agree, as its distance from [`monotonic_ms`].
+pub fn set_agreed_offset(offset_ms: Option<i64>) {
+    AGREED_OFFSET_MS.store(offset_ms.unwrap_or(0), Ordering::Relaxed);
+}
+
+/// Milliseconds since the first call, whatever happens to the wall clock.
+pub fn monotonic_ms() -> i64 {
+    static ORIGIN: LazyLock<Instant> = LazyLock::new(Instant::now);
+    i64::try_from(ORIGIN.elapsed().as_millis()).unwrap_or(i64::MAX)
+}
+
+/// Milliseconds since 1970 by the machine's own clock.
+pub fn machine_ms() -> i64 {
     SystemTime::now()
         .duration_since(UNIX_EPOCH)
         .map_or(0, |elapsed| {

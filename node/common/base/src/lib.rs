@@ -16,6 +16,7 @@ pub mod durable_file;
 pub mod ejson;
 pub mod error_code;
 pub mod files;
+pub mod fitness;
 pub mod functions;
 pub mod identity;
 pub mod ids;

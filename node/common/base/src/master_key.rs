@@ -1,8 +1,8 @@
 //! The master key, which encrypts the cluster's own secrets in its documents, and therefore in its logs and tables.
 //!
-//! The key comes from a file on each node and is never stored or sent. It encrypts secret keys, token signing keys, the join
-//! secret and the key of the cluster's authority. The [`SecretBox`](crate::secret_box::SecretBox) derives its keys from that
-//! last one, so the master key protects those secrets too.
+//! The key comes from a file on each node, which only `setup --grow` copies to another server. It is never stored in the database.
+//! It encrypts secret keys, token signing keys, the join secret and the key of the cluster's authority.
+//! The [`SecretBox`](crate::secret_box::SecretBox) derives its keys from that last one, so the master key protects those secrets too.
 
 use crate::secret_box::{Cipher, cipher, decrypt_with, encrypt_with};
 

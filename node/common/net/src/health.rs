@@ -19,6 +19,11 @@ const PROMETHEUS_TEXT: &str = "text/plain; version=0.0.4; charset=utf-8";
 pub trait Health: Send + Sync + 'static {
     /// `Ok` when this node can take requests, else the reason in one sentence.
     fn ready(&self) -> Result<(), String>;
+    /// Whether this node serves while another has stopped responding to all.
+    #[doc(hidden)]
+    fn has_silent_peer(&self) -> bool {
+        false
+    }
     /// All metrics in the OpenMetrics text format.
     fn metrics(&self) -> String;
 }
@@ -33,7 +38,7 @@ pub fn probes(health: Arc<dyn Health>) -> Router {
     Router::new()
         // The process runs and its event loop answers; nothing else, so that a lost quorum does not make
         // a supervisor restart healthy processes.
-        .route("/healthz", get(|| async { "ok\n" }))
+        .route("/healthz", get(alive))
         .route("/readyz", get(ready))
         .with_state(health)
 }
@@ -58,6 +63,14 @@ pub fn metrics(health: Arc<dyn Health>, token: Option<&str>) -> Router {
         ([(header::CONTENT_TYPE, content_type)], page).into_response()
     };
     Router::new().route("/metrics", get(page))
+}
+
+/// The header tells a client behind a balancer that its pending request may be on a node that will never answer.
+async fn alive(State(health): State<Arc<dyn Health>>) -> Response {
+    let silent = health
+        .has_silent_peer()
+        .then_some([("x-yunbase-silent", "1")]);
+    (silent, "ok\n").into_response()
 }
 
 async fn ready(State(health): State<Arc<dyn Health>>) -> Response {

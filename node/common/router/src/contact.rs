@@ -97,6 +97,12 @@ impl Contact {
         self.has_failed(1)
     }
 
+    /// Whether requests are being refused. Asking causes no probe.
+    #[doc(hidden)]
+    pub fn is_isolated(&self) -> bool {
+        *self.failures.borrow() >= ISOLATED_PROBES_MIN
+    }
+
     fn has_failed(&self, probes: u32) -> bool {
         self.wanted.notify_one();
         *self.failures.borrow() >= probes

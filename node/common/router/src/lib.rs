@@ -317,9 +317,11 @@ impl Router {
     }
 
     /// Whether this node holds a replica that follows the group. One that the group has moved away from may not
-    /// have learned of it, and would wait for a leader for ever.
+    /// have learned of it, and would wait for a leader for ever. So would one on a hung disk.
     fn lives_here(&self, local: &GroupRuntime) -> bool {
-        local.is_replica() && self.map.get().belongs(local.id(), self.node_id)
+        local.is_replica()
+            && self.map.get().belongs(local.id(), self.node_id)
+            && !self.map.fitness().has_hung_disk()
     }
 
     /// Whether the replica here gets what is written. A follower whose disk is full does not, and a read would wait for it in vain.

@@ -9,6 +9,15 @@ const PATIENCE_MS = 6_000;
 /** The disk problem of a node that is below its reserve. */
 export const DISK_FULL = 'data_dir: the disk is full';
 
+export type Fault = 'disk' | 'peers' | 'clock' | 'runtime' | 'network';
+
+/** The faults that the status names. */
+export const faultsOf = (sentence: string): { node: number; fault: Fault }[] =>
+  [...sentence.matchAll(/node (\d+) is unfit \((disk|peers|clock|runtime|network)\)/g)].map(([, node, fault]) => ({
+    node: Number(node),
+    fault: fault as Fault,
+  }));
+
 export interface Health {
   tone: 'ok' | 'warn' | 'danger' | 'plain';
   /** How the cluster is, in one sentence. */
@@ -27,6 +36,8 @@ export function useHealth(): Health {
   if (!status.healthy) return { tone: 'danger', sentence: t('health.broken', { up, count }), status };
   const isFull = status.nodes.some((node) => node.chunks?.problems.includes(DISK_FULL));
   if (isFull) return { tone: 'danger', sentence: t('health.diskFull'), status };
+  const [unfit] = faultsOf(status.sentence);
+  if (unfit) return { tone: 'warn', sentence: t('health.unfit', { node: unfit.node }), status };
   const lost = status.nodes.some((node) => node.chunks?.lostChunks || node.chunks?.problems.length);
   if (lost) return { tone: 'warn', sentence: t('health.files'), status };
   return up === count

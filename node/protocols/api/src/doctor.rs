@@ -92,7 +92,7 @@ impl DoctorService {
             self.functions.probe_host().await;
         }
         let map = self.map.get();
-        let status = settled_status(&map, || self.peers.inspect_all()).await;
+        let status = settled_status(&map, self.map.fitness(), || self.peers.inspect_all()).await;
         let mut findings = Vec::new();
         if access.allows(Action::ClusterView, Place::Cluster) || !status.healthy {
             findings.extend(cluster::of_status(&status));

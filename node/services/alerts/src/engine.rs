@@ -1,6 +1,6 @@
 //! The rounds of one node: it collects the others' reports and, if it is the sender, decides and delivers.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -17,6 +17,7 @@ use yunbase_insight::Recorder;
 use yunbase_jobs::Supervisor;
 use yunbase_net::peers::EndpointFactory;
 
+use crate::condition::Kind;
 use crate::decide::{Decider, View, Voters};
 use crate::election::Election;
 use crate::ledger::Ledger;
@@ -158,7 +159,7 @@ impl Alerts {
             {
                 receivers = read;
             }
-            let (reports, silent) = self.peers.reports().await;
+            let reports = self.peers.reports().await;
             self.update(|ledger| {
                 reports
                     .values()
@@ -170,7 +171,7 @@ impl Alerts {
                 .collect();
             let sender = election.step(node, &claims);
             if sender == Some(node) {
-                self.decide(&mut decider, &reports, &silent);
+                self.decide(&mut decider, &reports);
                 join_all(receivers.iter().map(|receiver| self.deliver(receiver))).await;
             } else {
                 decider = Decider::new(delay);
@@ -179,14 +180,20 @@ impl Alerts {
         }
     }
 
-    fn decide(
-        &self,
-        decider: &mut Decider,
-        reports: &BTreeMap<u64, Report>,
-        silent: &BTreeSet<u64>,
-    ) {
+    fn decide(&self, decider: &mut Decider, reports: &BTreeMap<u64, Report>) {
         let members = self.own.map.get().nodes.keys().copied().collect();
-        let mut view = View::new(self.own.node, members, silent, &(self.own.voters)());
+        let verdicts = self.own.map.fitness().verdicts();
+        let silent = verdicts
+            .nodes
+            .iter()
+            .filter(|(_, one)| one.is_silent && !one.is_heard_by_others);
+        let silent = silent.map(|(node, _)| *node).collect();
+        let mut view = View::new(self.own.node, members, &silent, &(self.own.voters)());
+        view.add(
+            self.own.node,
+            Kind::NodeUnfit,
+            &probes::observe_faults(&verdicts),
+        );
         for (kind, found) in self.observations.recent() {
             view.add(self.own.node, kind, &found);
         }

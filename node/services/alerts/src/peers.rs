@@ -1,6 +1,6 @@
-//! Both sides of the peer service `Monitoring`. A node of a release without it counts as reachable, and reports nothing.
+//! Both sides of the peer service `Monitoring`. A node of a release without it reports nothing.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -62,22 +62,16 @@ impl Peers {
         }
     }
 
-    /// The reports of the other members, and the members that do not respond.
-    pub(crate) async fn reports(&self) -> (BTreeMap<u64, Report>, BTreeSet<u64>) {
-        let (mut reports, mut silent) = (BTreeMap::new(), BTreeSet::new());
+    /// The reports of the other members that respond.
+    pub(crate) async fn reports(&self) -> BTreeMap<u64, Report> {
         let responses =
             self.call_all(|mut client| async move { client.report(Payload::default()).await });
-        for (node, response) in responses.await {
-            match response {
-                Ok(content) => reports.extend(
-                    serde_json::from_slice::<Report>(&content).map(|report| (node, report)),
-                ),
-                // The second means that this node was removed, which is no fault of the cluster.
-                Err(Code::Unimplemented | Code::PermissionDenied) => {}
-                Err(_) => silent.extend([node]),
-            }
-        }
-        (reports, silent)
+        let responses = responses.await.into_iter();
+        responses
+            .filter_map(|(node, content)| {
+                Some((node, serde_json::from_slice(&content.ok()?).ok()?))
+            })
+            .collect()
     }
 
     pub(crate) async fn publish(&self, ledger: &Ledger) {

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
+use yunbase_base::fitness::{Fault, Verdicts};
 
 use crate::condition::{Condition, Kind, Observation};
 use crate::engine::{Alerts, PAUSE_MIN};
@@ -66,6 +67,23 @@ impl Alerts {
             })
         });
     }
+}
+
+/// The faults of a silent node are unknown, unless it still calls this one.
+pub(crate) fn observe_faults(verdicts: &Verdicts) -> Observation {
+    let mut found = Observation::default();
+    for (node, verdict) in &verdicts.nodes {
+        for fault in Fault::ALL {
+            let condition = Condition::of_node(Kind::NodeUnfit, *node, 0).about(fault.as_str());
+            match verdict.faults.get(&fault) {
+                Some(detail) => found.present.push(condition.with_detail(detail)),
+                None => found
+                    .undecided
+                    .extend(verdict.is_silent.then_some(condition)),
+            }
+        }
+    }
+    found
 }
 
 pub(crate) fn probe_jobs(alerts: &Arc<Alerts>) {

@@ -189,6 +189,7 @@ impl From<Failure> for AuthError {
                 ErrorCode::ServerTimeout
                 | ErrorCode::ResourceNotInitial
                 | ErrorCode::ResourceInsufficient
+                | ErrorCode::ExceedRequestLimit
                 | ErrorCode::ExceedConcurrentRequestLimit,
             ) => Self::new(Reason::Unavailable, failure.message),
             Some(

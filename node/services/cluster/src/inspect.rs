@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 use yunbase_base::cluster::map::ClusterMap;
+use yunbase_base::fitness::{Fault, Fitness, Verdicts};
 use yunbase_net::peer_proto::{
     AttacksReport, ChunksReport, FunctionsReport, InspectResponse, Replica,
 };
@@ -63,8 +64,12 @@ fn best_reports(statements: &Statements) -> BTreeMap<u32, (u64, &Replica)> {
 /// The cluster status, after waiting up to two seconds for groups that have a quorum to elect a leader.
 ///
 /// A group has no leader for a moment during every planned transfer of leadership. Requests wait for the new leader, so
-/// reporting that moment as an outage would be a false alarm.
-pub async fn settled_status<F>(map: &ClusterMap, inspect_all: impl Fn() -> F) -> StatusResponse
+/// reporting that moment as an outage would be a false alarm. So would a fault of the connections to a node that has just started.
+pub async fn settled_status<F>(
+    map: &ClusterMap,
+    fitness: &Fitness,
+    inspect_all: impl Fn() -> F,
+) -> StatusResponse
 where
     F: Future<Output = Statements>,
 {
@@ -72,11 +77,49 @@ where
     loop {
         let status = assemble(map, &inspect_all().await);
         let is_electing = !status.healthy && status.groups.iter().all(has_quorum);
-        if !is_electing || Instant::now() >= deadline {
-            return status;
+        let verdicts = fitness.verdicts();
+        let mut faults = verdicts.nodes.values().flat_map(|one| one.faults.keys());
+        let is_connecting =
+            status.healthy && faults.any(|fault| matches!(fault, Fault::Peers | Fault::Network));
+        if !(is_electing || is_connecting) || Instant::now() >= deadline {
+            return with_faults(status, &verdicts);
         }
         sleep(ELECTION_POLL_INTERVAL).await;
     }
+}
+
+/// Adds the faults of the nodes to the sentence. The console looks for the words `node N is unfit (FAULT)`.
+fn with_faults(mut status: StatusResponse, verdicts: &Verdicts) -> StatusResponse {
+    let faults = verdicts.nodes.iter().flat_map(|(node, one)| {
+        one.faults.iter().map(move |(fault, detail)| {
+            format!("node {node} is unfit ({}): {detail}", fault.as_str())
+        })
+    });
+    let faults = faults.collect::<Vec<_>>().join("; ");
+    if faults.is_empty() {
+        return status;
+    }
+    let syncs = |node| {
+        verdicts
+            .nodes
+            .get(&node)
+            .is_none_or(|one| !one.faults.contains_key(&Fault::Disk))
+    };
+    let stalled = status
+        .groups
+        .iter()
+        .filter(|group| has_quorum(group) && !has_quorum_of(group, syncs));
+    let stalled: Vec<String> = stalled.map(|group| group.id.to_string()).collect();
+    status.healthy &= stalled.is_empty();
+    status.sentence = match status.sentence.split_once(": ") {
+        _ if !stalled.is_empty() => format!(
+            "unavailable: too few nodes can store writes in {}; {faults}",
+            named("group", &stalled)
+        ),
+        Some(("healthy" | "repairing", _)) => format!("degraded: {faults}"),
+        _ => format!("{}; {faults}", status.sentence),
+    };
+    status
 }
 
 /// Merges the reports of all nodes (`None` = unreachable).
@@ -247,8 +290,16 @@ fn group_status(
 }
 
 fn has_quorum(group: &GroupStatus) -> bool {
+    has_quorum_of(group, |_| true)
+}
+
+fn has_quorum_of(group: &GroupStatus, counts: impl Fn(u64) -> bool) -> bool {
     let voters = || group.replicas.iter().filter(|replica| replica.voter);
-    voters().filter(|replica| replica.reachable).count() * 2 > voters().count()
+    voters()
+        .filter(|replica| replica.reachable && counts(replica.node))
+        .count()
+        * 2
+        > voters().count()
 }
 
 fn judge(nodes: &[NodeStatus], groups: &[GroupStatus]) -> (bool, String) {
@@ -463,6 +514,34 @@ mod tests {
         assert!(sentence.ends_with("files may still need it"), "{sentence}");
     }
 
+    #[test]
+    fn a_hung_disk_is_named_and_counts_for_no_quorum() {
+        let mut verdicts = Verdicts::default();
+        verdicts
+            .nodes
+            .entry(1)
+            .or_default()
+            .faults
+            .insert(Fault::Disk, "it hangs".into());
+        for (third, is_healthy, beginning) in [
+            (Some(statement(2)), true, "degraded:"),
+            (
+                None,
+                false,
+                "unavailable: too few nodes can store writes in group 1;",
+            ),
+        ] {
+            let all =
+                BTreeMap::from([(1, Some(statement(2))), (2, Some(statement(2))), (3, third)]);
+            let status = with_faults(assemble(&map(), &all), &verdicts);
+            assert_eq!(
+                status.sentence,
+                format!("{beginning} node 1 is unfit (disk): it hangs")
+            );
+            assert_eq!(status.healthy, is_healthy);
+        }
+    }
+
     /// The sentence and the time taken, if the nodes report `before` for `duration` and then that node 2 leads.
     async fn settle(before: [Option<u64>; 3], duration: Duration) -> (String, Duration) {
         let started = Instant::now();
@@ -474,7 +553,7 @@ mod tests {
             let statements = leaders.map(|leader| leader.map(statement));
             (1..).zip(statements).collect()
         };
-        let status = settled_status(&map(), inspect_all).await;
+        let status = settled_status(&map(), &Fitness::default(), inspect_all).await;
         (status.sentence, started.elapsed())
     }
 

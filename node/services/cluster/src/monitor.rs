@@ -1,4 +1,4 @@
-//! Watches whether this node can reach the other members, for the log and the metrics.
+//! Reports which members this node can reach, by the verdicts on their fitness, to the log and the metrics.
 //!
 //! The log gets one line when a peer or a quorum is lost, and one when it returns. Nothing that is safety-critical depends on
 //! these observations.
@@ -13,8 +13,8 @@ use yunbase_consensus::{GroupId, NodeId};
 
 use crate::peer::PeerCalls;
 
-const INTERVAL: Duration = Duration::from_secs(2);
-/// Two more probes must fail after the first, so that a restart or a moment of load raises no alarm.
+const INTERVAL: Duration = Duration::from_millis(500);
+/// A silent node is reported after this further time, so that a restart or a moment of load raises no alarm.
 const SILENCE_MAX: Duration = Duration::from_secs(3);
 
 /// What this node currently observes.
@@ -66,7 +66,7 @@ impl Reachability {
     }
 }
 
-/// Probes the members and publishes the result to `observed`, until `stop` is set.
+/// Publishes the state to `observed`, until `stop` is set.
 pub fn run(
     peers: Arc<PeerCalls>,
     observed: watch::Sender<Reachability>,
@@ -76,7 +76,7 @@ pub fn run(
         let probing = async {
             let mut silent_since = BTreeMap::new();
             loop {
-                let now = probe(&peers, &mut silent_since).await;
+                let now = observe(&peers, &mut silent_since);
                 now.log_changes_since(&observed.send_replace(now.clone()));
                 tokio::time::sleep(INTERVAL).await;
             }
@@ -88,21 +88,17 @@ pub fn run(
     })
 }
 
-async fn probe(peers: &PeerCalls, silent_since: &mut BTreeMap<NodeId, Instant>) -> Reachability {
-    let statements = peers.inspect_all().await;
-    let responded = statements.iter();
-    let responded = responded.map(|(node, statement)| (*node, statement.is_some()));
+fn observe(peers: &PeerCalls, silent_since: &mut BTreeMap<NodeId, Instant>) -> Reachability {
+    let verdicts = peers.fitness().verdicts();
+    let responded = verdicts
+        .nodes
+        .iter()
+        .map(|(node, one)| (*node, !one.is_silent));
     let responded: BTreeMap<NodeId, bool> = responded.collect();
     let groups = peers.router().groups().into_iter();
     let voters = groups.map(|group| (group.id(), group.status().members.voters));
     let voters = voters.filter(|(_, voters)| !voters.is_empty()).collect();
 
-    // Readiness relies on the router's own probes, which run only when somebody asks.
-    for group in Reachability::new(responded.clone(), &voters).groups_without_quorum() {
-        if let Some(contact) = peers.router().contact(GroupId(group)) {
-            contact.is_lost();
-        }
-    }
     silent_since.retain(|node, _| responded.get(node) == Some(&false));
     let nodes = responded.into_iter().map(|(node, responded)| {
         let mut silence = || {

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use tonic::transport::Channel;
 use yunbase_base::cluster::map::SharedMap;
+use yunbase_base::fitness::Fitness;
 use yunbase_consensus::{DiskRoom, GroupId, NodeId};
 use yunbase_faas::NodeFunctions;
 use yunbase_files::status::StatusBoard;
@@ -16,10 +17,13 @@ use yunbase_net::peers::PeerAddresses;
 use yunbase_router::Router;
 
 use crate::digest::{DIGEST_TIMEOUT, DigestError, Digests, ReplicaState};
+use crate::fitness::Pulses;
 use crate::inspect::{DISK_FULL, Inspect, Statements};
 
 /// A peer that does not report its status within this time counts as unreachable.
 const INSPECT_TIMEOUT: Duration = Duration::from_millis(1500);
+/// The same for a peer that is not silent, and so only busy.
+const BUSY_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Calls to peers.
 pub struct PeerCalls {
@@ -31,6 +35,7 @@ pub struct PeerCalls {
     chunks: StatusBoard,
     functions: OnceLock<NodeFunctions>,
     started: Instant,
+    pub(crate) pulses: Arc<Pulses>,
 }
 
 impl PeerCalls {
@@ -51,6 +56,7 @@ impl PeerCalls {
             chunks,
             functions: OnceLock::new(),
             started: Instant::now(),
+            pulses: Arc::default(),
         }
     }
 
@@ -65,6 +71,10 @@ impl PeerCalls {
         &self.router
     }
 
+    pub(crate) fn fitness(&self) -> &Fitness {
+        self.map.fitness()
+    }
+
     /// Every member's status report; `None` if it does not respond.
     pub async fn inspect_all(&self) -> Statements {
         let members: Vec<NodeId> = self.map.get().nodes.keys().copied().collect();
@@ -72,13 +82,28 @@ impl PeerCalls {
             if node == self.node_id {
                 return (node, Some(self.inspect()));
             }
-            let answer = tokio::time::timeout(INSPECT_TIMEOUT, self.ask(node)).await;
-            (node, answer.ok().flatten())
+            (
+                node,
+                self.unless_silent(node, self.ask(node)).await.flatten(),
+            )
         });
         futures::future::join_all(requests)
             .await
             .into_iter()
             .collect()
+    }
+
+    async fn unless_silent<T>(&self, node: NodeId, request: impl Future<Output = T>) -> Option<T> {
+        let silent = async {
+            tokio::time::sleep(INSPECT_TIMEOUT).await;
+            self.fitness()
+                .until(|fitness| fitness.is_silent(node))
+                .await;
+        };
+        tokio::select! {
+            response = Box::pin(request) => Some(response),
+            _ = tokio::time::timeout(BUSY_TIMEOUT, silent) => None,
+        }
     }
 
     async fn ask(&self, node: NodeId) -> Option<InspectResponse> {
@@ -93,11 +118,10 @@ impl PeerCalls {
 
     pub(crate) async fn connect(&self, node: NodeId) -> Result<Channel, String> {
         let endpoint = self.addresses.endpoint(node, None)?;
-        let connected = tokio::time::timeout(INSPECT_TIMEOUT, endpoint.connect()).await;
-        match connected {
-            Ok(Ok(channel)) => Ok(channel),
-            Ok(Err(error)) => Err(format!("node {node} is not responding: {error}")),
-            Err(_) => Err(format!("node {node} is not responding")),
+        match self.unless_silent(node, endpoint.connect()).await {
+            Some(Ok(channel)) => Ok(channel),
+            Some(Err(error)) => Err(format!("node {node} is not responding: {error}")),
+            None => Err(format!("node {node} is not responding")),
         }
     }
 

@@ -163,7 +163,10 @@ impl Cluster for ClusterService {
         let access = self
             .admit_to_see(&request, "Status", Action::ClusterView)
             .await?;
-        let mut status = settled_status(&self.map.get(), || self.peers.inspect_all()).await;
+        let mut status = settled_status(&self.map.get(), self.map.fitness(), || {
+            self.peers.inspect_all()
+        })
+        .await;
         for group in &mut status.groups {
             group.environments.retain(|env| sees(&access, env));
         }

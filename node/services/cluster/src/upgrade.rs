@@ -12,6 +12,7 @@ use yunbase_base::call::Failure;
 use yunbase_base::cluster::lifecycle::{Deletion, FEATURE_LEVEL, FIRST_LEVEL, LevelRecord};
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::cluster::store::ClusterStore;
+use yunbase_base::fitness::{Fault, Verdict, Verdicts};
 use yunbase_base::policy::{IMPLYING_LEVEL, POLICIES, Policy, PolicyRecord};
 use yunbase_base::roles::{Action, Place};
 use yunbase_base::system_store::Changes;
@@ -27,21 +28,49 @@ use crate::peer::PeerCalls;
 const LAG_MAX: u64 = 1000;
 
 /// Why stopping `node` would make something unavailable; `None` if it would not.
-fn stop_blocked_by(status: &StatusResponse, node: u64) -> Option<String> {
+fn stop_blocked_by(status: &StatusResponse, verdicts: &Verdicts, node: u64) -> Option<String> {
+    let others = || verdicts.nodes.iter().filter(|(id, _)| **id != node);
+    // Two nodes that cannot reach each other are no quorum.
+    let fault_of = |one: &Verdict| {
+        one.faults
+            .keys()
+            .copied()
+            .find(|fault| *fault != Fault::Runtime)
+    };
+    let is_sound = |id| {
+        verdicts
+            .nodes
+            .get(&id)
+            .is_none_or(|one| one.is_fit() && fault_of(one).is_none())
+    };
     for group in &status.groups {
         let voters = group.replicas.iter().filter(|replica| replica.voter);
         let voters: Vec<&ReplicaStatus> = voters.collect();
-        let others = voters.iter().filter(|voter| voter.node != node);
-        let ready = others
+        let staying = voters.iter().filter(|voter| voter.node != node);
+        let ready = staying
             .clone()
-            .filter(|voter| voter.reachable && voter.lag <= LAG_MAX);
+            .filter(|voter| voter.reachable && voter.lag <= LAG_MAX && is_sound(voter.node));
         let (ready, needed) = (ready.count(), voters.len() / 2 + 1);
-        if others.count() < voters.len() && ready < needed {
+        if staying.count() < voters.len() && ready < needed {
+            let unfit = others().find_map(|(id, one)| {
+                Some(format!(
+                    "; node {id} is unfit ({})",
+                    fault_of(one)?.as_str()
+                ))
+            });
             return Some(format!(
-                "group {} needs {needed} voters for a quorum, but would have {ready} that are reachable and up to date",
-                group.id
+                "group {} needs {needed} voters for a quorum, but would have {ready} that are reachable and up to date{}",
+                group.id,
+                unfit.unwrap_or_default()
             ));
         }
+    }
+    let runs_functions = |one: &Verdict| one.is_fit() && !one.lacks_runtime;
+    if verdicts.nodes.get(&node).is_some_and(runs_functions)
+        && !others().any(|(_, one)| runs_functions(one))
+        && others().any(|(_, one)| one.lacks_runtime)
+    {
+        return Some("no other node can run functions; run `yunbase doctor`".to_owned());
     }
     let chunks = status.nodes.iter().filter_map(|node| node.chunks.as_ref());
     let missing: u64 = chunks.map(|chunks| chunks.missing_copies).sum();
@@ -70,7 +99,7 @@ impl UpgradeService {
         self.authenticator.catch_up().await;
         let map = self.map.get();
         let reports = reports_of(&self.store, map.nodes.keys()).await?;
-        let status = settled_status(&map, || self.peers.inspect_all()).await;
+        let status = settled_status(&map, self.map.fitness(), || self.peers.inspect_all()).await;
         let nodes = status.nodes.iter().map(|node| NodeUpgrade {
             id: node.id,
             version: node.version.clone(),
@@ -78,7 +107,8 @@ impl UpgradeService {
                 .get(&node.id)
                 .map_or(0, |one| one.level)
                 .max(FIRST_LEVEL),
-            stop_blocked_by: stop_blocked_by(&status, node.id).unwrap_or_default(),
+            stop_blocked_by: stop_blocked_by(&status, &self.map.fitness().verdicts(), node.id)
+                .unwrap_or_default(),
         });
         let nodes: Vec<NodeUpgrade> = nodes.collect();
         Ok(UpgradeStatus {
@@ -204,7 +234,7 @@ mod tests {
     #[test]
     fn a_node_can_stop_only_if_a_current_majority_remains() {
         // Whether each node votes and is reachable, and its lag.
-        let can_stop = |replicas: &[(bool, bool, u64)], node| {
+        let can_stop_with = |replicas: &[(bool, bool, u64)], verdicts: &Verdicts, node| {
             let replicas =
                 (1..)
                     .zip(replicas)
@@ -223,8 +253,9 @@ mod tests {
                 groups: vec![group],
                 ..StatusResponse::default()
             };
-            stop_blocked_by(&status, node).is_none()
+            stop_blocked_by(&status, verdicts, node).is_none()
         };
+        let can_stop = |replicas: &[_], node| can_stop_with(replicas, &Verdicts::default(), node);
         let (up, down, late, learner) = (
             (true, true, 0),
             (true, false, 0),
@@ -237,5 +268,15 @@ mod tests {
         assert!(!can_stop(&[up, up, late], 1));
         assert!(!can_stop(&[up, learner], 1));
         assert!(can_stop(&[up, learner], 2));
+        let mut hung = Verdicts::default();
+        hung.nodes
+            .entry(1)
+            .or_default()
+            .faults
+            .insert(Fault::Disk, String::new());
+        assert_eq!(
+            [1, 2].map(|node| can_stop_with(&[up, up, up], &hung, node)),
+            [true, false]
+        );
     }
 }

@@ -22,6 +22,7 @@ use super::records::{
 };
 use super::refresh::Loaded;
 use crate::call::{KeyDirectory, SecretKey};
+use crate::fitness::Fitness;
 use crate::master_key::{self, AUTHORITY_PLACE, JOIN_PLACE, MasterKey, MasterKeyError, key_place};
 use crate::policy::Policy;
 use crate::token_salt::TokenSalt;
@@ -207,6 +208,7 @@ pub struct SharedMap {
     encryption: Arc<Encryption>,
     changes: watch::Sender<u64>,
     refreshes: Arc<Refreshes>,
+    fitness: Fitness,
 }
 
 /// This node's master key, and whether the cluster uses one.
@@ -237,11 +239,18 @@ impl Default for SharedMap {
             encryption: Arc::default(),
             changes: watch::Sender::new(0),
             refreshes: Arc::default(),
+            fitness: Fitness::default(),
         }
     }
 }
 
 impl SharedMap {
+    /// Which nodes are fit to serve.
+    #[doc(hidden)]
+    pub fn fitness(&self) -> &Fitness {
+        &self.fitness
+    }
+
     /// The map of this moment.
     pub fn get(&self) -> Arc<ClusterMap> {
         self.current.load_full()

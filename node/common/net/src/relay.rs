@@ -1,0 +1,267 @@
+//! What a node that has withdrawn from service does with the requests of apps: it relays them to a fit peer, or else refuses them.
+//!
+//! Relaying serves the callers that cannot move, such as the official SDKs behind a proxy without health checks. A request is
+//! relayed at most once, and bodies are streamed.
+
+use std::io;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use axum::body::{Body, Bytes};
+use axum::extract::{Request, State};
+use axum::middleware::{Next, from_fn_with_state};
+use axum::response::{IntoResponse as _, Response};
+use axum::routing::any;
+use axum::{Json, Router};
+use http::{HeaderValue, StatusCode, header};
+use serde_json::json;
+use tonic::service::Routes;
+use tower::ServiceExt as _;
+use yunbase_base::cluster::map::SharedMap;
+use yunbase_base::error_code::ErrorCode;
+use yunbase_base::fitness::Fitness;
+
+use crate::client_address::ClientAddress;
+use crate::head::{FromTrustedProxy, Secure, text};
+use crate::lanes;
+use crate::peers::{EndpointFactory, PeerAuth, PeerChannels};
+
+/// Marks the response to a request that has had no effect.
+pub const REFUSED: &str = "x-yunbase-refused";
+
+const PATH: &str = "/relay";
+/// Precedes the names of the client's headers, so that they can neither pass for those below nor be changed on the way.
+const CLIENT_PREFIX: &str = "c-";
+const URI: &str = "relay-uri";
+const ADDRESS: &str = "relay-address";
+const SECURE: &str = "relay-secure";
+const PROXIED: &str = "relay-proxied";
+const WITHOUT_HTTP_FUNCTIONS: [&str; 4] = ["/auth/", "/storage/", "/v1/database/", "/v1/storages/"];
+const CONNECT_TIMEOUT: Duration = Duration::from_millis(1500);
+/// Ends a relayed stream whose peer has vanished.
+const KEEPALIVE: Duration = Duration::from_secs(5);
+
+/// Both ends of relaying.
+pub struct Relay {
+    map: SharedMap,
+    channels: PeerChannels,
+    /// What serves the requests that other nodes relay.
+    routes: OnceLock<Router>,
+    turn: AtomicUsize,
+}
+
+impl Relay {
+    /// A relay that reaches its peers at `endpoints`.
+    pub fn new(map: SharedMap, endpoints: EndpointFactory) -> Arc<Self> {
+        let channels = PeerChannels::new(endpoints, |endpoint| {
+            let endpoint = endpoint.connect_timeout(CONNECT_TIMEOUT);
+            lanes::bulk_channel(
+                &endpoint
+                    .http2_keep_alive_interval(KEEPALIVE)
+                    .keep_alive_timeout(KEEPALIVE),
+            )
+        });
+        Arc::new(Self {
+            map,
+            channels,
+            routes: OnceLock::new(),
+            turn: AtomicUsize::new(0),
+        })
+    }
+
+    /// Adds the receiving end to the routes of the peer port. It admits only members.
+    pub fn serve_peers(self: Arc<Self>, routes: Routes) -> Routes {
+        routes
+            .into_axum_router()
+            .route(PATH, any(receive).with_state(self))
+            .into()
+    }
+
+    /// Offers `routes` to other nodes, and returns them with the sending end in front.
+    pub fn around(self: Arc<Self>, routes: Router) -> Router {
+        self.routes.get_or_init(|| routes.clone().with_state(()));
+        routes.layer(from_fn_with_state(self, send))
+    }
+
+    /// A node without a runtime relays the requests that an HTTP function may serve.
+    fn target(&self, path: &str) -> Option<u64> {
+        let verdicts = self.map.fitness().verdicts();
+        let own = verdicts.nodes.get(&verdicts.own)?;
+        let needs_runtime = own.lacks_runtime
+            && !WITHOUT_HTTP_FUNCTIONS
+                .iter()
+                .any(|prefix| path.starts_with(prefix));
+        let mut peers = verdicts.nodes.iter().filter(|(_, one)| {
+            one.takes_relays && (own.is_withdrawn || (needs_runtime && !one.lacks_runtime))
+        });
+        let turn = self
+            .turn
+            .fetch_add(1, Ordering::Relaxed)
+            .checked_rem(peers.clone().count())?;
+        peers.nth(turn).map(|(node, _)| *node)
+    }
+}
+
+async fn send(State(relay): State<Arc<Relay>>, request: Request, next: Next) -> Response {
+    let Some(node) = relay
+        .target(request.uri().path())
+        .filter(|_| !request.headers().contains_key(header::UPGRADE))
+    else {
+        return next.run(request).await;
+    };
+    let is_commit = is_commit(&request);
+    let sent = Box::pin(async {
+        let request = wrapped(request)?.map(tonic::body::Body::new);
+        relay.channels.get(node).ok()?.oneshot(request).await.ok()
+    });
+    tokio::select! {
+        response = sent => if let Some(response) = response {
+            return response.map(Body::new);
+        },
+        () = relay.map.fitness().until(|fitness| fitness.is_silent(node)) => {}
+    }
+    relay.channels.forget(node);
+    let response = unavailable(&format!(
+        "the request was relayed to node {node}, which did not respond; it may have taken effect"
+    ));
+    let broken = futures::stream::iter([Err::<Bytes, _>(io::Error::from(
+        io::ErrorKind::ConnectionAborted,
+    ))]);
+    response.map(|body| {
+        if is_commit {
+            Body::from_stream(broken)
+        } else {
+            body
+        }
+    })
+}
+
+async fn receive(State(relay): State<Arc<Relay>>, request: Request) -> Response {
+    if PeerAuth::new(relay.map.clone())
+        .admit(request.extensions())
+        .is_err()
+    {
+        return StatusCode::FORBIDDEN.into_response();
+    }
+    match (relay.routes.get(), unwrapped(request)) {
+        (Some(routes), Some(request)) => routes.clone().oneshot(request).await.into_response(),
+        _ => refusal("the request could not be relayed"),
+    }
+}
+
+fn wrapped(request: Request) -> Option<Request> {
+    let (parts, body) = request.into_parts();
+    let mut builder = Request::builder().method(parts.method).uri(PATH);
+    for (name, value) in &parts.headers {
+        builder = builder.header(format!("{CLIENT_PREFIX}{name}"), value);
+    }
+    let builder = builder
+        .header(URI, parts.uri.to_string())
+        .header(
+            ADDRESS,
+            parts.extensions.get::<ClientAddress>()?.0.to_string(),
+        )
+        .header(
+            SECURE,
+            parts.extensions.get::<Secure>().is_some().to_string(),
+        )
+        .header(
+            PROXIED,
+            parts
+                .extensions
+                .get::<FromTrustedProxy>()
+                .is_some()
+                .to_string(),
+        );
+    builder.body(body).ok()
+}
+
+fn unwrapped(request: Request) -> Option<Request> {
+    let (parts, body) = request.into_parts();
+    let headers = &parts.headers;
+    let mut builder = Request::builder()
+        .method(&parts.method)
+        .uri(headers.get(URI)?.as_bytes())
+        .extension(ClientAddress(text(headers, ADDRESS)?.parse().ok()?));
+    if text(headers, SECURE) == Some("true") {
+        builder = builder.extension(Secure);
+    }
+    if text(headers, PROXIED) == Some("true") {
+        builder = builder.extension(FromTrustedProxy);
+    }
+    for (name, value) in headers {
+        if let Some(name) = name.as_str().strip_prefix(CLIENT_PREFIX) {
+            builder = builder.header(name, value);
+        }
+    }
+    builder.body(body).ok()
+}
+
+/// Makes `routes` refuse requests, before any effect, while the node has withdrawn.
+pub fn refusing_when_withdrawn(routes: Router, fitness: Fitness) -> Router {
+    async fn refuse(State(fitness): State<Fitness>, request: Request, next: Next) -> Response {
+        match fitness.withdrawal().filter(|_| !is_commit(&request)) {
+            Some(reason) => refusal(&reason),
+            None => next.run(request).await,
+        }
+    }
+    routes.layer(from_fn_with_state(fitness, refuse))
+}
+
+/// js-sdk 3 takes any complete response to a commit for success.
+fn is_commit(request: &Request) -> bool {
+    request.uri().path().ends_with("/commit")
+}
+
+fn refusal(reason: &str) -> Response {
+    let mut response = unavailable(&format!("{reason}; use another node"));
+    let headers = response.headers_mut();
+    headers.insert(REFUSED, HeaderValue::from_static("unfit"));
+    // Behind a TCP balancer, only a new connection reaches another node.
+    headers.insert(header::CONNECTION, HeaderValue::from_static("close"));
+    response
+}
+
+fn unavailable(message: &str) -> Response {
+    let body = json!({ "code": ErrorCode::ServerTimeout.as_str(), "message": message });
+    let of_node = [("x-yunbase-error", ErrorCode::ServerTimeout.as_str())];
+    (StatusCode::SERVICE_UNAVAILABLE, of_node, Json(body)).into_response()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_relayed_request_keeps_its_origin_whatever_headers_it_has() {
+        let address = ClientAddress([192, 0, 2, 1].into());
+        let request = Request::put("/storage/shop/a%20b?sign=1")
+            .header("host", "api.example.com")
+            .header(ADDRESS, "127.0.0.1")
+            .header(PROXIED, "true")
+            .extension(address)
+            .extension(Secure);
+        let request = request.body(Body::empty()).unwrap();
+        let head = |one: &Request| {
+            (
+                one.method().clone(),
+                one.uri().clone(),
+                one.headers().clone(),
+            )
+        };
+        let before = head(&request);
+        let arrived = unwrapped(wrapped(request).unwrap()).unwrap();
+        assert_eq!(head(&arrived), before);
+        assert_eq!(arrived.extensions().get(), Some(&address));
+        assert!(arrived.extensions().get::<Secure>().is_some());
+        assert!(arrived.extensions().get::<FromTrustedProxy>().is_none());
+    }
+
+    #[tokio::test]
+    async fn only_a_member_can_relay() {
+        let relay = Relay::new(SharedMap::default(), Arc::new(|_| Err(String::new())));
+        let response = receive(State(relay), Request::default()).await;
+        assert_eq!(response.status(), StatusCode::FORBIDDEN);
+    }
+}

@@ -1,1 +1,0 @@
-export{t as default}from"./HostNotes-C_L8M4-A.js";

@@ -1,1 +1,0 @@
-export{t as ExplainPanel}from"./explain-BE5nw3Yx.js";
