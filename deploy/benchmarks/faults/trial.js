@@ -4,6 +4,7 @@
 const assert = require('node:assert/strict');
 const fs = require('node:fs');
 const { setTimeout: sleep } = require('node:timers/promises');
+const { retry } = require('../../../node/tests/lib/wait');
 const { Customers } = require('./customers');
 const { figuresOf } = require('./figures');
 const { PROXY_URLS, startProxies } = require('./proxies');
@@ -64,7 +65,7 @@ async function ask(host, ...words) {
 async function holdFault(shop, row, entries, seconds) {
   const { group, hosts: [leader, follower, third] } = await shop.roles();
   const hosts = row.role === 'follower' ? [follower, leader, third] : [leader, follower, third];
-  const regainRole = async () => row.role === 'leader' && third.attempt('cluster', 'transfer', String(group), String(leader.id));
+  const regainRole = async () => row.role === 'leader' && retry(() => third.cli('cluster', 'transfer', String(group), String(leader.id)), { intervalMs: PROBE_INTERVAL_MS });
   const [earlierAlerts, end] = [shop.alerts.length, new AbortController()];
   const fired = () => shop.alerts.slice(earlierAlerts).filter(({ status }) => status === 'firing');
   const repairs = [];

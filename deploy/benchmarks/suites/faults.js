@@ -36,7 +36,7 @@ function ownerCells({ nodes, alerts }) {
   return [
     each(nodes.map(({ readyz }) => readiness(readyz))),
     each(nodes.map(({ check }) => check?.status ?? '-')),
-    (nodes.at(-1)?.check?.text ?? '').split(/[;\n]/)[0],
+    (nodes.at(-1)?.check?.text ?? '').split(/[;\n]|(?<=\)):/)[0],
     each(nodes.map(({ can_stop }) => can_stop?.status ?? '')),
     firsts.map(({ kind, at_s }) => `\`${kind}\` at ${Math.max(0, Math.round(at_s))} s`).join(', ') || 'none',
   ];
