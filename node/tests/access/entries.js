@@ -14,6 +14,8 @@ const TEST_FILE = /(^|\/)(tests|benches|examples)[/.]|_test(\.rs$|\/)|(testing|f
 const LOG_NAMES = ['client_credential.rs', 'streams.rs', 'handler/streamed.rs', 'handler/trace.rs'];
 /** The files that may answer paths without a route: the error for unknown paths, and the S3 port. */
 const FALLBACKS = [`${GATEWAY}/unknown.rs`, 'node/protocols/s3/src/server.rs'];
+/** Its route is on the peer port, and its unit test shows that it admits only members. */
+const PEER_ROUTE = 'node/common/net/src/relay.rs';
 
 /** A file without its comments and unit tests. @param {string} file */
 const source = (file) => fs.readFileSync(path.join(ROOT, file), 'utf8').replace(/^\s*\/\/.*/gm, '').replace(/^#\[cfg\(test\)\]\nmod \w+ \{\n[^]*?^\}/gm, '');
@@ -46,7 +48,7 @@ function pathsOf(file, argument) {
 
 const routes = () => SERVER.flatMap((folder) => filesIn(folder, '.rs')).flatMap((file) => {
   const text = source(file);
-  if (!text.includes('Router')) return [];
+  if (!text.includes('Router') || file === PEER_ROUTE) return [];
   if (!FALLBACKS.includes(file)) assert.doesNotMatch(text, /\.(nest|nest_service|route_service|fallback|fallback_service)\(/, `${file} adds routes in a way that ${__filename} does not list`);
   // Functions have a method of the same name, which takes a scope.
   return [...text.matchAll(/\.route\(\s*(?!\s|&?scope\b)([^,]+),/g)].flatMap(([, argument]) => pathsOf(file, argument));

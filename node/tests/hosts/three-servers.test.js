@@ -211,6 +211,7 @@ step('a closed port, another token or a dry run changes nothing', (t) => underLo
   await Promise.all([first, second, spare].map(openPort));
   await refused(second, lines[0].replace(/yb2\S+/, token), 2, /setup --grow/);
   await refused(second, `${lines[0]} --public-url https://other.example.com`, 5, /must be equal/);
+  await refused(second, `${lines[0]} --chunk-reserve-mib 999999`, 7, /uploads fail below/);
   assert.match((await second.sh(`${lines[1]} --dry-run`)).stderr, /acme_domains = "api.example.com"[^]*http_advertise = "10.0.0.2:443"/);
   assert.deepEqual([await filesOf(second), await filesOf(third), (await status(first)).nodes.length], [files, files, 1]);
 }));

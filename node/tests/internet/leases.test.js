@@ -420,7 +420,7 @@ test('a lasting link does not serve the file that another user stores at its pat
   assert.deepEqual([await read(link), await read(await linkNow())], [404, 'of bob']);
 });
 
-test('15 seconds without a quorum admit nothing new and end nothing', async () => {
+test('15 seconds without a quorum admit nothing new, and end only the sockets of watches, which resume', async () => {
   await site.grow();
   await site.cli('rules', 'set', 'notes', 'readonly');
   const [{ token }, other] = await Promise.all([createUser(), createUser()]);
@@ -439,7 +439,7 @@ test('15 seconds without a quorum admit nothing new and end nothing', async () =
   const [statuses] = await Promise.all([Promise.all([upload(), view()]), sleep(15000)]);
   signal('SIGCONT');
   for (const status of statuses) assert.ok(status >= 500, String(status));
-  assert.equal(resuming.closedWith, 1013, 'the official SDKs retry after a closed socket, but not after an error');
+  assert.equal(resuming.closedWith, 1012, 'the official SDKs retry after a closed socket, but not after an error');
 
   await retry(async () => assert.deepEqual([await upload(), await view()], [200, 200]));
   await site.cli('db', 'insert', 'notes', '{"_id": "after"}');

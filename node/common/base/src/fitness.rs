@@ -186,6 +186,13 @@ impl Fitness {
         })
     }
 
+    /// Whether this node has withdrawn, and would serve outdated data or none. A wrong clock alone affects only its functions.
+    pub fn is_detached(&self) -> bool {
+        self.is(None, |own| {
+            own.is_withdrawn && own.faults.keys().any(|fault| *fault <= Fault::Peers)
+        })
+    }
+
     /// Why this node has withdrawn, if it has.
     pub fn withdrawal(&self) -> Option<String> {
         let verdicts = self.0.verdicts.borrow();
@@ -203,7 +210,7 @@ impl Fitness {
         )
     }
 
-    /// Whether clients should use another node, because of a fault or a planned stop.
+    /// Whether clients must use another node, because of a fault or a planned stop.
     pub fn is_out_of_service(&self) -> bool {
         let has_fit_peer = || {
             let verdicts = self.verdicts();
@@ -212,7 +219,7 @@ impl Fitness {
                 .iter()
                 .any(|(node, one)| *node != verdicts.own && one.is_fit())
         };
-        self.is_withdrawn() || (self.is_stopping() && has_fit_peer())
+        self.is_detached() || (self.is_stopping() && has_fit_peer())
     }
 
     /// Returns when this node is out of service.

@@ -362,7 +362,14 @@ mod tests {
             let is_open = policy.allows(setting.name) || policy.value(setting.name) == UNLIMITED;
             assert_eq!(
                 is_open,
-                ![APPSECRET, TRACE_PAYLOADS, SHARED_WORKERS, FILES_URL].contains(&setting.name)
+                ![
+                    APPSECRET,
+                    TRACE_PAYLOADS,
+                    SHARED_WORKERS,
+                    STRICT_CALLBACKS,
+                    FILES_URL
+                ]
+                .contains(&setting.name)
                     && !IMPLIED_SWITCHES.contains(&setting.name)
             );
             let production = setting.value(Preset::Production);

@@ -110,7 +110,7 @@ async fn send(State(relay): State<Arc<Relay>>, request: Request, next: Next) -> 
     else {
         return next.run(request).await;
     };
-    let is_commit = is_commit(&request);
+    let ignores_status = ignores_status(&request);
     let sent = Box::pin(async {
         let request = wrapped(request)?.map(tonic::body::Body::new);
         relay.channels.get(node).ok()?.oneshot(request).await.ok()
@@ -129,7 +129,7 @@ async fn send(State(relay): State<Arc<Relay>>, request: Request, next: Next) -> 
         io::ErrorKind::ConnectionAborted,
     ))]);
     response.map(|body| {
-        if is_commit {
+        if ignores_status {
             Body::from_stream(broken)
         } else {
             body
@@ -198,10 +198,13 @@ fn unwrapped(request: Request) -> Option<Request> {
     builder.body(body).ok()
 }
 
-/// Makes `routes` refuse requests, before any effect, while the node has withdrawn.
+/// Makes `routes` refuse requests, before any effect, while the node has withdrawn and cannot serve them.
 pub fn refusing_when_withdrawn(routes: Router, fitness: Fitness) -> Router {
     async fn refuse(State(fitness): State<Fitness>, request: Request, next: Next) -> Response {
-        match fitness.withdrawal().filter(|_| !is_commit(&request)) {
+        match fitness
+            .withdrawal()
+            .filter(|_| fitness.is_detached() && !ignores_status(&request))
+        {
             Some(reason) => refusal(&reason),
             None => next.run(request).await,
         }
@@ -209,9 +212,10 @@ pub fn refusing_when_withdrawn(routes: Router, fitness: Fitness) -> Router {
     routes.layer(from_fn_with_state(fitness, refuse))
 }
 
-/// js-sdk 3 takes any complete response to a commit for success.
-fn is_commit(request: &Request) -> bool {
-    request.uri().path().ends_with("/commit")
+/// js-sdk 3 takes an error response of the database for a success. The gateway knows how to make it fail.
+fn ignores_status(request: &Request) -> bool {
+    let sdk = text(request.headers(), "x-sdk-version").unwrap_or_default();
+    sdk.starts_with("@cloudbase/js-sdk/") && request.uri().path().starts_with("/v1/database/")
 }
 
 fn refusal(reason: &str) -> Response {
@@ -256,6 +260,26 @@ mod tests {
         assert_eq!(arrived.extensions().get(), Some(&address));
         assert!(arrived.extensions().get::<Secure>().is_some());
         assert!(arrived.extensions().get::<FromTrustedProxy>().is_none());
+    }
+
+    #[tokio::test]
+    async fn a_wrong_clock_alone_refuses_nothing() {
+        use yunbase_base::fitness::{Fault, Verdicts};
+
+        for (fault, is_refused) in [
+            (Fault::Peers, true),
+            (Fault::Disk, true),
+            (Fault::Clock, false),
+        ] {
+            let (fitness, mut verdicts) = (Fitness::default(), Verdicts::default());
+            let own = verdicts.nodes.entry(0).or_default();
+            (own.is_withdrawn, own.faults) = (true, [(fault, String::new())].into());
+            fitness.publish(verdicts);
+            assert_eq!(fitness.is_out_of_service(), is_refused);
+            let routes = refusing_when_withdrawn(Router::new(), fitness);
+            let response = routes.oneshot(Request::new(Body::empty())).await.unwrap();
+            assert_eq!(response.headers().contains_key(REFUSED), is_refused);
+        }
     }
 
     #[tokio::test]

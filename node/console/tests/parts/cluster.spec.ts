@@ -32,6 +32,16 @@ test('the leadership moves where somebody wants it', async ({ page }) => {
   await expect(page.getByRole('dialog')).toContainText('this replica is 3200 log entries behind');
 });
 
+test('an unfit node is named with its fault', async ({ page }) => {
+  await fake(page, {
+    'Cluster/Status': () => ({ ...status({}), sentence: 'degraded: node 2 is unfit (clock): its clock is 45 s ahead' }),
+    'Insight/Events': () => ({ events: [] }),
+  });
+  await asOperator(page);
+  await page.goto('demo/cluster');
+  await expect(page.getByRole('region', { name: 'Health' })).toContainText(/Node 2 has a fault.*The clock of node 2 differs/);
+});
+
 test('the cluster has the last word on who may go', async ({ page, allowed }) => {
   allowed.push(/412|400/);
   let refuses = true;

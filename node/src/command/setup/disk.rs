@@ -5,7 +5,7 @@ use std::path::Path;
 
 use yunbase_cli::exit::Exit;
 use yunbase_cli::failure::CliError;
-use yunbase_cli::output::{print_warning, shell};
+use yunbase_cli::output::shell;
 use yunbase_router::disk_space::Reserve;
 
 use super::SHELL_VARIABLES;
@@ -86,8 +86,9 @@ impl Plan {
         Err(CliError::new(Exit::Limit, message))
     }
 
-    /// Such a disk still serves documents, so it is not refused.
-    pub(super) fn warn_of_small_chunk_disks(&self) {
+    /// Such a disk still serves documents, so only a join is refused: it would stop the uploads of a live cluster.
+    pub(super) fn small_chunk_disks(&self) -> Vec<String> {
+        let mut problems = Vec::new();
         let reserve = self.config.chunk_reserve_bytes >> 20;
         let mut folders: Vec<&Path> = self.config.chunk_dirs.iter().map(Path::new).collect();
         let mut needed = reserve;
@@ -102,11 +103,12 @@ impl Plan {
                 && space.free_bytes >> 20 < needed
             {
                 let (folder, free) = (folder.display(), space.free_bytes >> 20);
-                print_warning(say!(
+                problems.push(say!(
                     "the disk of {folder} has {free} MiB free, and uploads fail below chunk_reserve_mib = {reserve}; free some space, or lower that key",
                     "{folder} 所在磁盘只有 {free} MiB 可用，低于 chunk_reserve_mib = {reserve} 时上传会失败；请释放空间，或调低该配置项",
                 ));
             }
         }
+        problems
     }
 }

@@ -188,6 +188,11 @@ impl Plan {
         let plan = Self::without_answers(host, added, settings, parse(&present)?)?;
         plan.check_paths()?;
         plan.check_space()?;
+        if plan.host.cluster.is_none()
+            && let Some(problem) = plan.small_chunk_disks().pop()
+        {
+            return Err(CliError::new(Exit::Limit, problem));
+        }
         plan.check_ports()?;
         Ok(plan)
     }
@@ -562,7 +567,7 @@ impl Plan {
                 "启用并启动 yunbase 服务；如其设置有变，则重启",
             ));
         }
-        self.warn_of_small_chunk_disks();
+        self.small_chunk_disks().into_iter().for_each(print_warning);
         for key in KEYS
             .iter()
             .filter(|key| !self.settings.contains_key(key.name))

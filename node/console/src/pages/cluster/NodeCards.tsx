@@ -1,6 +1,7 @@
 import { Crown } from 'lucide-react';
 import { useTranslation } from 'react-i18next';
 import type { NodeStatus, StatusResponse } from '@/api/types';
+import { faultsOf, useHealth } from '@/app/health';
 import { Link } from '@/app/Link';
 import { Badge, StatusDot } from '@/ui/Badge';
 import { classes } from '@/ui/classes';
@@ -28,10 +29,11 @@ function Card({ node }: { node: NodeStatus }) {
   const { t } = useTranslation('cluster');
   const format = useFormat();
   const { id, httpAddress, zone, reachable, leaving, version, uptimeS, residentBytes, groupsLed, chunks } = node;
+  const isUnfit = faultsOf(useHealth().status?.sentence ?? '').some((one) => one.node === id);
   return (
     <>
       <span className={styles.head}>
-        <StatusDot tone={reachable ? (leaving ? 'warn' : 'ok') : 'danger'} label={t(reachable ? 'up' : 'down')} />
+        <StatusDot tone={reachable ? (leaving || isUnfit ? 'warn' : 'ok') : 'danger'} label={t(reachable ? 'up' : 'down')} />
         <strong className={styles.name}>{t('node', { id })}</strong>
         {leaving && <Badge tone="warn">{t('leaving')}</Badge>}
         {zone && (

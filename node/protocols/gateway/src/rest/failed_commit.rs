@@ -1,4 +1,4 @@
-//! Reports a failed commit to the clients that ignore the response to a commit.
+//! Reports a failed commit, or a cluster that is unavailable, to the clients that ignore such a response.
 //!
 //! js-sdk 3 looks for an error code beside the response body, not in it, and only its browser transport throws on an error status. On
 //! Node.js and in Mini Programs, a commit therefore fails only if the transport does. These clients get a redirect to an invalid URL.
@@ -10,6 +10,7 @@ use axum::http::request::Parts;
 use axum::http::{HeaderValue, Response, StatusCode, header};
 use percent_encoding::{CONTROLS, utf8_percent_encode};
 use yunbase_base::call::Failure;
+use yunbase_base::error_code::ErrorCode;
 use yunbase_net::head;
 
 use super::respond::{as_rest_spells_it, respond};
@@ -31,7 +32,8 @@ pub(crate) fn respond_to_failure(
     failure: Failure,
     request_id: &str,
 ) -> Response<Body> {
-    let Some(transport) = transport_of(parts).filter(|_| is_commit(parts)) else {
+    let must_throw = failure.code == ErrorCode::ServerTimeout || is_commit(parts);
+    let Some(transport) = transport_of(parts).filter(|_| must_throw) else {
         return respond(Err(failure), request_id);
     };
     let failure = as_rest_spells_it(failure);
@@ -114,6 +116,16 @@ mod tests {
                 is_encoded
             );
         }
+    }
+
+    #[test]
+    fn an_unavailable_cluster_fails_any_request_of_such_a_client() {
+        let request = Request::post("/")
+            .header(SDK.0, SDK.1)
+            .header(NODE.0, NODE.1);
+        let (parts, ()) = request.body(()).unwrap().into_parts();
+        let failure = Failure::new("SERVER_TIMEOUT", "no majority", Retry::Safe);
+        assert_eq!(respond_to_failure(&parts, failure, "r-1").status(), 307);
     }
 
     #[test]
