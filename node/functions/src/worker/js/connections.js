@@ -30,6 +30,7 @@ const frames = load('./frames');
  * @property {boolean} [hasReplied] Something has arrived, at any time.
  * @property {boolean} [isWriteOnly] Nothing had arrived when a second call used it.
  * @property {boolean} [wasSilent] Since something last arrived, a message has had no reply for `REPLY_MS`.
+ * @property {boolean} [miscounts] It has become idle while `unanswered` was above 0.
  * @property {number} unanswered An upper bound, since several replies can arrive together.
  * @property {boolean} awaitsReply Nothing has arrived since the last message.
  * @property {number} quietAt Until then more may arrive.
@@ -66,6 +67,10 @@ const workOf = (connection, exchange) => (call, now) => {
   const since = exchange.sentAt ?? now;
   const awaitsEnd = exchange.call && connection instanceof ChildProcess && connection.listenerCount('close') > 0;
   if (!(exchange.awaitsReply || awaitsEnd || connection.connecting || connection.secureConnecting)) {
+    if (exchange.idleAt && exchange.unanswered > 0 && !exchange.miscounts) {
+      if (now < Math.min(exchange.idleAt, call.until)) return IN_PROGRESS;
+      exchange.miscounts = true;
+    }
     const due = exchange.quietAt > now ? exchange.quietAt : (exchange.idleAt ?? 0);
     return due > now ? Math.min(due, call.until - 1) : NONE;
   }
@@ -99,7 +104,8 @@ function use(connection) {
 function noteSent(connection) {
   if (isInInterval || connection._httpMessage || connection.server || frames.isChannel(connection)) return;
   const exchange = use(childOfPipe.get(connection) ?? connection);
-  exchange.unanswered += 1;
+  // Node.js repeats such a write when the socket has connected.
+  if (!connection.connecting) exchange.unanswered += 1;
   exchange.awaitsReply = true;
 }
 
