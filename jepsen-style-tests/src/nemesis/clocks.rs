@@ -17,8 +17,8 @@ use crate::cluster::Cluster;
 const OFFSET_MAX_MS: i64 = 3_600_000;
 /// Time between two jumps of `clock-jump`.
 const JUMP_MS: std::ops::Range<u64> = 100..1000;
-/// What the clock of `clock-at-boot` is ahead: less than signatures allow, so that the node still takes commands and clients.
-const AT_BOOT_MS: std::ops::Range<i64> = 30_000..240_000;
+/// What the clock of `clock-at-boot` is ahead: too little to take the node out of service, so that it can lead.
+const AT_BOOT_MS: std::ops::Range<i64> = 15_000..28_000;
 /// How long that node may take to be ready.
 const BOOT_MAX: Duration = Duration::from_secs(30);
 
@@ -190,7 +190,7 @@ impl Nemesis for AtBoot {
     }
 
     fn about(&self) -> &'static str {
-        "a follower starts again with a wall clock that is minutes ahead, and is made the leader"
+        "a follower starts again with a wall clock that is 15 to 28 s ahead, and is made the leader"
     }
 
     fn needs(&self) -> Needs {

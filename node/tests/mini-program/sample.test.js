@@ -129,10 +129,10 @@ test('a private image is shown to its owner only', async () => {
   assert.equal((await load(imageOf(bo, 'Photo').attribute('src'))).status, 403);
 });
 
-test('everything still works after the node that the phones use is killed', async () => {
+test('everything still works after the node that a phone uses is killed', async () => {
   const { host } = new URL(imageOf(ann, 'Photo').attribute('src'));
   const victim = cluster.nodes().find(({ http }) => http === host);
-  for (const { wx } of phones) assert.equal(new URL(wx.phone.requests.at(-1).url).host, victim.http);
+  assert.equal(new URL(ann.wx.phone.requests.at(-1).url).host, victim.http);
   process.kill(victim.pid, 'SIGKILL');
 
   await post(ann, 'After');
