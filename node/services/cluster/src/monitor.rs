@@ -76,7 +76,7 @@ pub fn run(
         let probing = async {
             let mut silent_since = BTreeMap::new();
             loop {
-                let now = observe(&peers, &mut silent_since);
+                let now = observe(&peers, &mut silent_since).await;
                 now.log_changes_since(&observed.send_replace(now.clone()));
                 tokio::time::sleep(INTERVAL).await;
             }
@@ -88,13 +88,18 @@ pub fn run(
     })
 }
 
-fn observe(peers: &PeerCalls, silent_since: &mut BTreeMap<NodeId, Instant>) -> Reachability {
+async fn observe(peers: &PeerCalls, silent_since: &mut BTreeMap<NodeId, Instant>) -> Reachability {
     let verdicts = peers.fitness().verdicts();
     let responded = verdicts
         .nodes
         .iter()
         .map(|(node, one)| (*node, !one.is_silent));
-    let responded: BTreeMap<NodeId, bool> = responded.collect();
+    let mut responded: BTreeMap<NodeId, bool> = responded.collect();
+    // A program that calls `run` itself has no job that computes verdicts.
+    if responded.is_empty() {
+        let statements = peers.inspect_all().await.into_iter();
+        responded.extend(statements.map(|(node, statement)| (node, statement.is_some())));
+    }
     let groups = peers.router().groups().into_iter();
     let voters = groups.map(|group| (group.id(), group.status().members.voters));
     let voters = voters.filter(|(_, voters)| !voters.is_empty()).collect();

@@ -1,3 +1,5 @@
+//! Tests the fences of attempts that are taken over or cut off.
+
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use futures::FutureExt as _;

@@ -1,3 +1,5 @@
+//! Tests the requests that one node sends to its peers about calls.
+
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 

@@ -1,3 +1,5 @@
+//! Tests the verdicts of simulated nodes under each fault.
+
 use super::*;
 
 const HOUR_MS: i64 = 3_600_000;
