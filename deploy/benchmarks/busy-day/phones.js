@@ -5,12 +5,14 @@
 const { randomUUID } = require('node:crypto');
 const net = require('node:net');
 const { setTimeout: sleep } = require('node:timers/promises');
-const { HEADERS, httpPost } = require('../load/generator');
+const tls = require('node:tls');
+const { httpPost } = require('../load/generator');
 
 /**
  * @typedef {{name: string, user: import('../load/shop').User, event: object}} Call
  * @typedef {{body?: Buffer, code?: string, message?: string}} Reply The body of a success, or the code of a failure.
  * @typedef {{socket: net.Socket, settle?: (reply: Reply) => void}} Connection
+ * @typedef {{localAddress?: string, servername?: string, secureContext?: tls.SecureContext}} SocketOptions A context selects TLS.
  */
 
 const CALL_TIMEOUT_MS = 60_000;
@@ -28,6 +30,8 @@ const TRANSIENT_CODES = [
 const CONNECTIONS_MAX = 8000;
 
 const { length: responseLength } = httpPost('');
+/** All sockets read into this buffer, which costs less than a stream. */
+const READ_BUFFER = Buffer.alloc(65_536);
 
 /**
  * @param {Buffer} response
@@ -50,9 +54,12 @@ class Pool {
   waiting = [];
   isClosed = false;
 
-  /** @param {number} port */
-  constructor(port) {
-    this.port = port;
+  /**
+   * @param {number} port
+   * @param {SocketOptions} options
+   */
+  constructor(port, options) {
+    this.options = { host: '127.0.0.1', port, timeout: CALL_TIMEOUT_MS, ...options };
   }
 
   /**
@@ -70,7 +77,9 @@ class Pool {
   }
 
   connect() {
-    const socket = net.connect({ host: '127.0.0.1', port: this.port, noDelay: true, timeout: CALL_TIMEOUT_MS });
+    const options = { ...this.options, onread: { buffer: READ_BUFFER, callback: (/** @type {number} */ bytes) => read(READ_BUFFER.subarray(0, bytes)) } };
+    /** @type {net.Socket} */
+    const socket = (options.secureContext ? tls.connect(options) : net.connect(options)).setNoDelay();
     /** @type {Connection} */
     const connection = { socket };
     /** @type {Buffer | undefined} */
@@ -82,12 +91,16 @@ class Pool {
       connection.settle = received = undefined;
       this.waiting.shift()?.();
     };
-    socket.on('data', (/** @type {Buffer} */ data) => {
-      received = received ? Buffer.concat([received, data]) : data;
-      if (received.length < responseLength(received)) return;
-      this.idle.push(connection);
-      settle(replyOf(received));
-    });
+    /** @type {(data: Buffer) => true} */
+    const read = (data) => {
+      received = received ? Buffer.concat([received, data]) : Buffer.from(data);
+      if (received.length < responseLength(received)) return true;
+      const reply = replyOf(received);
+      if (reply.code && received.includes('\r\nconnection: close\r\n')) socket.destroy();
+      else this.idle.push(connection);
+      settle(reply);
+      return true;
+    };
     socket.on('timeout', () => socket.destroy(new Error(`timed out after ${CALL_TIMEOUT_MS} ms`)));
     socket.on('error', (error) => (message = error.message)).on('close', () => {
       this.all.delete(connection);
@@ -110,10 +123,16 @@ class Pool {
 
 class Phones {
   turn = 0;
+  /** Includes retries. */
+  requests = 0;
 
-  /** @param {number[]} ports Calls are spread over them. */
-  constructor(ports) {
-    this.pools = ports.map((port) => new Pool(port));
+  /**
+   * @param {number[]} ports Calls are spread over them.
+   * @param {SocketOptions & {retries?: boolean}} options
+   */
+  constructor(ports, { retries = true, ...options } = {}) {
+    this.pools = ports.map((port) => new Pool(port, options));
+    this.retries = retries;
   }
 
   /**
@@ -121,13 +140,16 @@ class Phones {
    * @returns {Promise<Reply & {requests: number}>} The last reply.
    */
   async call({ name, user, event }) {
-    const { encode } = httpPost(`/v1/functions/${name}`, [`authorization: Bearer ${user.token}`, `x-openid: ${user.openid}`]);
+    const body = JSON.stringify(event);
+    const head = `POST /v1/functions/${name} HTTP/1.1\r\nhost: localhost\r\ncontent-type: application/json\r\nauthorization: Bearer ${user.token}\r\n`
+      + `x-openid: ${user.openid}\r\ncontent-length: ${Buffer.byteLength(body)}\r\n`;
     const [deadline, count, first] = [performance.now() + CALL_TIMEOUT_MS, this.pools.length, this.turn++];
     let [key, attempt, tried, refused] = ['', 0, 0, 0];
     for (let requests = 1; ; requests++) {
       if (attempt++ === 0) key = randomUUID().replaceAll('-', '');
       const pool = this.pools[(first + requests) % count];
-      const reply = await pool.send(encode({ ...event, [HEADERS]: `idempotency-key: ${key}\r\nx-yunbase-attempt: ${attempt}\r\n` }));
+      this.requests++;
+      const reply = await pool.send(`${head}idempotency-key: ${key}\r\nx-yunbase-attempt: ${attempt}\r\n\r\n${body}`);
       const code = reply.code ?? '';
       let pauseMs;
       if (BUSY_CODES.includes(code) && refused < BUSY_RETRIES_MAX) {
@@ -136,7 +158,7 @@ class Phones {
       } else if (TRANSIENT_CODES.includes(code) && ++tried < ROUNDS * count) {
         pauseMs = tried % count === 0 ? FIRST_PAUSE_MS * 2 ** (tried / count - 1) : 0;
       }
-      if (pauseMs === undefined || pool.isClosed || performance.now() + pauseMs >= deadline) return { ...reply, requests };
+      if (pauseMs === undefined || !this.retries || pool.isClosed || performance.now() + pauseMs >= deadline) return { ...reply, requests };
       await sleep(pauseMs);
     }
   }

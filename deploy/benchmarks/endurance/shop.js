@@ -108,20 +108,25 @@ class OpenShop extends Shop {
   }
 
   /** @param {import('./customers').WeChat} wechat */
-  async open({ url, pay: { credentials } }) {
-    const [{ work }, file] = [this.options, this.#file];
+  async configure({ url, pay: { credentials } }) {
+    const file = this.#file;
     // As `yunbase setup` does.
     await this.cli('policy', 'preset', 'production');
     await this.cli('policy', 'set', 'shared_workers=true', 'trace_payloads=false');
     await this.#useWeChat(url);
     await this.cli('auth', 'wechat', 'pay', 'set', credentials.mchId, '--certificate-serial', credentials.certificateSerial, '--public-key-id', credentials.publicKeyId,
       ...file('private-key', credentials.privateKey), ...file('api-v3-key', credentials.apiV3Key), ...file('public-key', credentials.publicKey));
+  }
+
+  /** @param {import('./customers').WeChat} wechat */
+  async open(wechat) {
+    await this.configure(wechat);
     for (const collection of ['items', 'receipts', 'ticks', 'payments']) await this.cli('db', 'collection', 'create', collection);
     // The function `wait` fills this collection, which is not part of the books.
     await this.cli('db', 'index', 'create', 'payments', 'at', '--ttl', '30');
     await this.cli('db', 'insert', 'items', JSON.stringify(Object.entries(STOCK).map(([_id, stock]) => ({ _id, stock }))));
     await this.cli('rules', 'set', 'items', 'readonly');
-    await this.cli('deploy', `${work}/functions`);
+    await this.cli('deploy', `${this.options.work}/functions`);
   }
 
   /**

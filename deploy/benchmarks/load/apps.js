@@ -18,7 +18,7 @@ const WORKLOADS = [
 ];
 
 async function main() {
-  const options = parseOptions(['dev', 'file', 'yunbase', 'mongorestore', 'uri', 'peer', 'peer-port', 'peer-pids']);
+  const options = parseOptions(['dev', 'file', 'yunbase', 'mongorestore', 'uri', 'peer', 'peer-port', 'peer-pids', 'only']);
   const yunbase = new Yunbase(options.dev);
   /** @type {import('./shop').User[]} */
   const users = [];
@@ -38,7 +38,9 @@ async function main() {
   }
 
   let calls = 0;
-  for (const { workload, name, exchange } of WORKLOADS) {
+  // Any other value of --only is meant for another suite.
+  const chosen = WORKLOADS.filter(({ name }) => name === options.only);
+  for (const { workload, name, exchange } of chosen.length ? chosen : WORKLOADS) {
     const protocol = httpPost(`/v1/functions/${name}`, ['x-yunbase-attempt: 1']);
     const next = () => {
       const position = random(ORDERS);

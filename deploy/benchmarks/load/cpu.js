@@ -54,13 +54,13 @@ function memoryMib(pids) {
  * Waits until each process uses less than a tenth of a core, so that compaction after loading is not measured.
  * @param {(number | string)[]} pids
  */
-async function awaitIdle(pids) {
-  for (let second = 0; second < IDLE_WAIT_SECONDS_MAX; second++) {
+async function awaitIdle(pids, secondsMax = IDLE_WAIT_SECONDS_MAX) {
+  for (let second = 0; second < secondsMax; second++) {
     const before = pids.map((pid) => cpuUs([pid]));
     await sleep(1000);
     if (pids.every((pid, at) => cpuUs([pid]) - before[at] < 100_000)) return;
   }
-  console.error(`warning: the databases are still busy after ${IDLE_WAIT_SECONDS_MAX} s`);
+  console.error(`warning: the databases are still busy after ${secondsMax} s`);
 }
 
 module.exports = { awaitIdle, cpuUs, memoryMib, treeOf };

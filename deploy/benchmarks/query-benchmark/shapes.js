@@ -80,6 +80,7 @@ function shapes(orders) {
     { name: '`note` contains a text, counted', query: count({ note: { $regex: 'cedar delta' } }) },
     { name: 'full scan, counted', query: count({ amount: { $lt: 1000 } }) },
     { name: 'full scan, 20 largest by `amount`', query: find({}, { sort: { amount: -1, _id: 1 } }) },
+    { name: 'full scan for one `userName`, 20 largest by `amount`', query: find({ userName: 'user 42' }, { sort: { amount: -1, _id: 1 } }) },
     { name: 'sum by `shopId`', query: aggregate({ $group: { _id: '$shopId', sum: { $sum: '$amount' } } }), comparable: inAnyOrder },
     { name: 'sum by day in a time zone', query: aggregate({ $group: { _id: dayInShanghai, sum: { $sum: '$amount' } } }), comparable: inAnyOrder },
     { name: '`$lookup` of 20 on `_id`', query: joined({ from: 'shops', localField: 'shopId', foreignField: '_id' }) },

@@ -110,3 +110,17 @@ test('busy-day finds unawaited work that is lost, repeated or stored under anoth
   assert.deepEqual(await counts(ann, bob, cat), []);
   assert.deepEqual(await counts(ann, { ...ann, contextOpenid: 'bob' }, { ...cat, call: bob.call }), ['1 work lost', '1 work repeated', '2 work stored under another user']);
 });
+
+test('grown-shop relates each figure to its base in the same row', () => {
+  const load = { work: 'Load', seconds: 20, rate: 1, timely_per_s: 0, retries: 0, failures: {}, p50_ms: null, p99_ms: null, delay_p99_ms: 1, cpu: { nodes: 0.8, generator: 0.1, other: 0 } };
+  const { printed } = require('../suites/grown-shop').report(new Results([
+    { name: 'automatic', p99_ms: 30 },
+    { name: 'declared', p99_ms: 20 },
+    { name: 'imported', orders: 1000, errors: 7, failures: { SERVER_TIMEOUT: { count: 7 } }, build_s: 10, last_failure_s: 20, has_recovered: false },
+    { name: 'purchases', row: 'purchases', served_per_s: 900, timely_per_s: 900 },
+    { name: 'purchases', row: 'overload', served_per_s: 200, timely_per_s: 100 },
+    { name: 'purchases', row: 'overload', served_per_s: 150, timely_per_s: 50, is_overload: true },
+  ].map((run) => ({ ...load, ...run }))));
+  for (const part of [/is 1\.50 times/, /\| 7 `SERVER_TIMEOUT` \|/, /2\.00 times as long.*before the node had recovered/, /150 a second, 75%.* 50 a second, 50%/]) assert.match(printed, part);
+  assert.doesNotMatch(printed, /NaN|undefined/);
+});

@@ -13,9 +13,10 @@ const GROUP = 'Functions that use the database vs. Node.js and MongoDB';
  * @returns {import('../report/results').Report}
  */
 function report(results) {
-  const pairs = WORKLOADS.flatMap((workload) =>
+  const measured = WORKLOADS.filter((workload) => results.runs('yunbase', { workload }).length);
+  const pairs = measured.flatMap((workload) =>
     [1, 32].map((clients) => results.pair(`${workload}, ${clients} client${clients > 1 ? 's' : ''}`, { workload, clients })));
-  const memory = WORKLOADS.map((workload) => {
+  const memory = measured.map((workload) => {
     const sizes = ['yunbase', 'peer'].map((side) => `${integer(results.runs(`${side}_mib`, { workload })[0].value)} MiB`);
     return { group: GROUP, work: `${workload}, memory`, cells: [...sizes, '', ''], errors: 0 };
   });

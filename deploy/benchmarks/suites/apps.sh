@@ -18,5 +18,5 @@ start_small_servers 3 '' "$shared"
 # Workers are started and V8 optimizes their code during the first seconds.
 node "$benchmarks/load/apps.js" --seconds "$seconds" --warmup-seconds "${BENCH_WARMUP_SECONDS:-10}" --rounds "$rounds" \
   --dev "$dev" --file "$work/orders.bson" --yunbase "$yunbase" --mongorestore "$mongo/mongorestore" --uri "$mongodb_uri" \
-  --peer-port $((port + 110)) --peer-pids "$server ${members[*]}" >>"$results"
+  --peer-port $((port + 110)) --peer-pids "$server ${members[*]}" --only "${BENCH_ONLY:-}" >>"$results"
 finish

@@ -1,0 +1,83 @@
+// The rows `overload` and `purchases`: the highest rate, and what remains of it when three times as much is offered.
+'use strict';
+
+const { PURCHASE, purchase } = require('./app');
+const { offer } = require('./load');
+const { checkDelivery, placeOrders, sendNotices } = require('./notices');
+
+/** @typedef {import('./main').Context} Context */
+
+const OVERLOAD = 3;
+const PURCHASE_LOADS = [0.7, 1, 1.5, OVERLOAD];
+const [FIRST_RATE, RATE_MIN, RATE_GROWTH] = [400, 10, 1.5];
+/** The search ends when a rate that failed is within this factor of one that passed. */
+const PRECISION = 1.06;
+const STEP_SECONDS = 4;
+/** Without this limit, a queue would hide the excess of a short step. */
+const P99_MS_MAX = 500;
+
+/** @param {Context} context */
+async function findHighest({ shop, seconds, save }) {
+  /** @param {number} rate */
+  const step = async (rate) => {
+    const run = await offer(shop, { work: 'Step', rate, seconds: Math.min(STEP_SECONDS, seconds), retries: false, abandons: true });
+    save('step', run);
+    if (run.errors === 0 && Number(run.p99_ms) <= P99_MS_MAX) return run;
+    await shop.settle();
+  };
+  let [best, passed, failed] = [{}, 0, Infinity];
+  for (let rate = FIRST_RATE; failed / passed > PRECISION;) {
+    if (rate < RATE_MIN) throw new Error(`no rate down to ${RATE_MIN} calls a second was served in time; stop other programs, or pass --rate`);
+    // The first failure must repeat, because one stall would understate the rate and so flatter every share of it.
+    const run = await step(rate) ?? (failed === Infinity && await step(rate));
+    if (run) [best, passed] = [run, rate];
+    else failed = rate;
+    rate = failed === Infinity ? rate * RATE_GROWTH : passed ? Math.sqrt(passed * failed) : rate / 2;
+  }
+  save('highest', { ...best, work: 'The highest rate' });
+  return Math.round(passed);
+}
+
+/**
+ * Opens the shop, and returns its highest rate.
+ * @param {Context} context
+ */
+async function begin(context) {
+  const { shop, wechat, rate } = context;
+  await shop.open(wechat);
+  await shop.warmUp(rate ? rate * PURCHASE_LOADS[0] : FIRST_RATE);
+  return rate || findHighest(context);
+}
+
+/**
+ * @param {Context} context
+ * @param {number} highest
+ */
+async function offerPurchases({ shop, seconds, save }, highest) {
+  for (const load of PURCHASE_LOADS) {
+    await shop.settle();
+    const [work, rate, is_overload] = [`Purchases at ${load} times the highest rate`, load * highest / PURCHASE.length, load === OVERLOAD];
+    save('purchases', { ...await offer(shop, { work, rate, seconds: is_overload ? seconds : seconds / 2, visit: purchase, abandons: true }), is_overload });
+  }
+}
+
+/** @type {import('./main').Row} */
+async function overload(context) {
+  const { shop, wechat, seconds, save } = context;
+  // The first use of `fetch`, which sends the notices, would stall the generator.
+  await (await fetch(`${shop.url}/healthz`)).arrayBuffer();
+  const highest = await begin(context);
+  for (const retries of [false, true]) {
+    await shop.settle();
+    const orders = await placeOrders(shop, seconds);
+    const work = `${OVERLOAD} times the highest rate, ${retries ? 'with' : 'without'} retries`;
+    const [run, sent] = await Promise.all([offer(shop, { work, rate: OVERLOAD * highest, seconds, retries, abandons: true }), sendNotices(wechat, orders)]);
+    save('overload', { ...run, highest, notices: await checkDelivery(shop, sent) });
+  }
+  await offerPurchases(context, highest);
+}
+
+/** @type {import('./main').Row} */
+const purchases = async (context) => offerPurchases(context, await begin(context));
+
+module.exports = { overload, purchases };
