@@ -310,6 +310,10 @@ fn execute(
             total::step(state, draft, *collection, documents_max)
         }
         WriteOp::Manage(management) => manage::execute(state, draft, place, env, management),
+        WriteOp::Automatic { collection, step } => {
+            crate::automatic::execute(state, draft, (env, collection, place.now_ms), step)?;
+            Ok(OpReply::Done.into())
+        }
         WriteOp::TrimChanges(up_to) => {
             state.trim_changes(draft, Some(*up_to))?;
             Ok(OpReply::Done.into())

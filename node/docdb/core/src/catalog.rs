@@ -13,6 +13,7 @@ use std::sync::atomic::AtomicU64;
 use bson::{RawDocument, RawDocumentBuf};
 use serde::{Deserialize, Serialize};
 
+use crate::automatic::{Declined, Origin};
 use crate::error::{Error, ErrorCode, Result};
 use crate::filter::Filter;
 use crate::index_entries::PAIRED_KEY_ENCODING;
@@ -26,7 +27,7 @@ use crate::limits::{
 use crate::manage;
 use crate::moving::residence::Residences;
 use crate::mutant;
-use crate::op::{IndexOptions, IndexSpec};
+use crate::op::{IndexField, IndexOptions, IndexSpec};
 use crate::owner_index;
 use crate::sample::SharedDirectory;
 use crate::text;
@@ -71,9 +72,15 @@ pub(crate) struct Index {
     /// `options.partial`, parsed by [`Collection::push_index`].
     pub(crate) partial: Option<Arc<Filter>>,
     pub(crate) noted: Noted,
+    /// `None` for a declared index.
+    pub(crate) automatic: Option<Origin>,
 }
 
 impl Index {
+    pub(crate) fn is_automatic(&self) -> bool {
+        self.automatic.is_some()
+    }
+
     /// The position of the field whose entries are cells of the earth.
     pub(crate) fn geo_field(&self) -> Option<usize> {
         usize::try_from(self.options.geo?).ok()
@@ -145,6 +152,8 @@ pub(crate) struct Collection {
     pub(crate) validator: Option<Validator>,
     /// What is summed up over its documents.
     pub(crate) total: Option<Total>,
+    /// The automatic indexes that it does not get.
+    pub(crate) declined: Vec<Declined>,
     /// In memory only.
     pub(crate) directory: SharedDirectory,
 }
@@ -161,6 +170,7 @@ impl Collection {
             access: None,
             validator: None,
             total: None,
+            declined: Vec::new(),
             directory: SharedDirectory::default(),
         }
     }
@@ -181,24 +191,30 @@ impl Collection {
         })
     }
 
-    /// The position of the index of this name.
-    pub(crate) fn index_named(&self, name: &str) -> Option<usize> {
-        self.indexes
-            .iter()
-            .position(|index| index.spec.name == name)
+    /// Whether it is neither a system collection nor in an area.
+    pub(crate) fn belongs_to_app(&self) -> bool {
+        !self.env.starts_with('_') && !self.name.starts_with("_sys.")
     }
 
-    /// The indexes in the order in which they are listed: the automatic one last.
+    /// The position of the index of this name. Automatic indexes have names of their own.
+    pub(crate) fn index_named(&self, name: &str) -> Option<usize> {
+        let mut indexes = self.indexes.iter();
+        indexes.position(|index| index.spec.name == name && !index.is_automatic())
+    }
+
+    /// The indexes that the app has created.
+    fn declared_indexes(&self) -> impl Iterator<Item = &Index> {
+        let indexes = self.indexes.iter();
+        indexes.filter(|index| !owner_index::is_built_in(index) && !index.is_automatic())
+    }
+
+    /// The declared indexes, and then the built-in one.
     pub(crate) fn listed_indexes(&self) -> impl Iterator<Item = &Index> {
-        let automatic = self
+        let built_in = self
             .indexes
             .iter()
-            .filter(|index| owner_index::is_automatic(index));
-        let created = self
-            .indexes
-            .iter()
-            .filter(|index| !owner_index::is_automatic(index));
-        created.chain(automatic)
+            .filter(|it| owner_index::is_built_in(it));
+        self.declared_indexes().chain(built_in)
     }
 
     pub(crate) fn push_index(&mut self, mut index: Index) -> Result<()> {
@@ -361,11 +377,7 @@ pub(crate) fn check_name(what: &str, name: &str) -> Result<()> {
 pub(crate) fn check_index(collection: &Collection, spec: &IndexSpec) -> Result<()> {
     check_name("index", &spec.name)?;
     text::check_index(collection, spec)?;
-    let created = collection
-        .indexes
-        .iter()
-        .filter(|index| !owner_index::is_automatic(index));
-    if created.count() >= INDEXES_PER_COLLECTION_MAX {
+    if collection.declared_indexes().count() >= INDEXES_PER_COLLECTION_MAX {
         return Err(Error::new(
             ErrorCode::CollectionExceedLimit,
             format!(
@@ -374,34 +386,37 @@ pub(crate) fn check_index(collection: &Collection, spec: &IndexSpec) -> Result<(
             ),
         ));
     }
-    if spec.fields.is_empty() || spec.fields.len() > INDEX_FIELDS_MAX {
+    check_fields(&spec.name, &spec.fields)
+}
+
+/// Whether the index called `name` may have these fields.
+pub(crate) fn check_fields(name: &str, fields: &[IndexField]) -> Result<()> {
+    if fields.is_empty() || fields.len() > INDEX_FIELDS_MAX {
         return Err(Error::invalid(format!(
-            "index '{}' must have 1 to {INDEX_FIELDS_MAX} fields",
-            spec.name
+            "index '{name}' must have 1 to {INDEX_FIELDS_MAX} fields",
         )));
     }
-    for (position, field) in spec.fields.iter().enumerate() {
+    for (position, field) in fields.iter().enumerate() {
         let mut parts = text::field_path(&field.path).split('.');
         if parts.any(|part| part.is_empty() || part.starts_with('$')) {
             return Err(Error::invalid(format!(
-                "index '{}' has the invalid field path '{}'; specify a field name",
-                spec.name, field.path
+                "index '{name}' has the invalid field path '{}'; specify a field name",
+                field.path
             )));
         }
         if field.path.len() > INDEX_PATH_BYTES_MAX {
             return Err(Error::invalid(format!(
-                "index '{}' has a field path of more than {INDEX_PATH_BYTES_MAX} bytes; shorten it",
-                spec.name
+                "index '{name}' has a field path of more than {INDEX_PATH_BYTES_MAX} bytes; shorten it",
             )));
         }
         Path::parse(&field.path)?;
-        if spec.fields[..position]
+        if fields[..position]
             .iter()
             .any(|earlier| earlier.path == field.path)
         {
             return Err(Error::invalid(format!(
-                "index '{}' lists the field '{}' twice",
-                spec.name, field.path
+                "index '{name}' lists the field '{}' twice",
+                field.path
             )));
         }
     }

@@ -322,7 +322,7 @@ pub(crate) fn write_step(
         if id.as_slice() <= progress.done_to.as_slice() {
             continue;
         }
-        if writer.written_bytes() > STEP_WRITTEN_BYTES_MAX {
+        if writer.step_bytes() > STEP_WRITTEN_BYTES_MAX {
             is_cut = true;
             break;
         }

@@ -148,6 +148,11 @@ pub(crate) enum WriteOp {
         index: IndexId,
         reason: String,
     },
+    /// Changes the automatic indexes of a collection. From feature level 4.
+    Automatic {
+        collection: String,
+        step: crate::automatic::Step,
+    },
 }
 
 impl WriteOp {
@@ -271,6 +276,12 @@ pub fn open_portable_session(random: u64, now_ms: i64) -> Result<Vec<u8>> {
 pub fn decode_reply(bytes: &[u8]) -> Result<CommandReply> {
     codec::decode::<Result<CommandReply>>(Magic::Reply, bytes)
         .map_err(|error| Error::internal(format!("undecodable reply: {error}")))?
+}
+
+/// The environment or area that an encoded command applies to.
+#[doc(hidden)]
+pub fn env_of(command: &[u8]) -> Result<String> {
+    Ok(Command::decode(command)?.env)
 }
 
 pub(crate) fn encode_reply(reply: &Result<CommandReply>) -> std::result::Result<Vec<u8>, String> {

@@ -346,6 +346,16 @@ impl Database {
         Some(used.spec.name.clone())
     }
 
+    /// Whether the index `name`, declared or automatic, is being built.
+    #[doc(hidden)]
+    pub fn is_building(&self, env: &str, collection: &str, name: &str) -> bool {
+        self.collection(env, collection).is_ok_and(|collection| {
+            collection.indexes.iter().any(|index| {
+                index.spec.name == name && matches!(index.state, IndexState::Building { .. })
+            })
+        })
+    }
+
     /// The access document of a collection as this replica has it now.
     pub fn access(&self, env: &str, collection: &str) -> Result<Access> {
         Ok(self.collection(env, collection)?.access())
@@ -369,6 +379,12 @@ impl Database {
     /// Commands that carry on the builds of indexes and of totals, one for each; the leader proposes them again and
     /// again until there are none. More of them than a build needs are harmless.
     pub fn pending_builds(&self, now_ms: i64) -> Result<Vec<Vec<u8>>> {
+        self.pending_builds_with(true, now_ms)
+    }
+
+    /// Like [`Self::pending_builds`], but automatic indexes wait unless the disk `has_room`.
+    #[doc(hidden)]
+    pub fn pending_builds_with(&self, has_room: bool, now_ms: i64) -> Result<Vec<Vec<u8>>> {
         let catalog = self.catalog();
         let documents_max = INDEX_STEP_DOCUMENTS_MAX as u32;
         let mut commands = Vec::new();
@@ -389,6 +405,7 @@ impl Database {
             let indexes =
                 indexes.filter(|index| matches!(index.state, IndexState::Building { .. }));
             let mut steps: Vec<_> = indexes
+                .filter(|index| has_room || !index.is_automatic())
                 .map(|index| WriteOp::ContinueBuild {
                     collection: collection.id,
                     index: index.id,

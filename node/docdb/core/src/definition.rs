@@ -6,6 +6,7 @@ use bson::{Bson, Document, RawDocument, RawDocumentBuf, doc};
 use serde::Deserialize;
 
 use crate::apply::Place;
+use crate::automatic::{self, Step};
 use crate::catalog::{Collection, IndexState};
 use crate::change_log::{ChangeKind, ChangeRef};
 use crate::command::WriteOp;
@@ -31,6 +32,10 @@ pub(crate) fn log(
     let (WriteOp::CreateIndex { collection, .. }
     | WriteOp::CreateIndexWith { collection, .. }
     | WriteOp::DropIndex { collection, .. }
+    | WriteOp::Automatic {
+        collection,
+        step: Step::Create { .. } | Step::Retire { .. } | Step::Restore { .. },
+    }
     | WriteOp::SetAccess { collection, .. }
     | WriteOp::SetValidator { collection, .. }
     | WriteOp::KeepTotal { collection, .. }) = op
@@ -56,6 +61,7 @@ fn describe(collection: &Collection) -> Result<RawDocumentBuf> {
     if let Some(total) = &collection.total {
         described.insert("total", doc! { "path": total.path.as_str() });
     }
+    automatic::describe::add(collection, &mut described, |it| Ok(index_document(it)))?;
     statistics::describe_checks(collection, &mut described)?;
     raw(&described)
 }
@@ -83,9 +89,18 @@ struct Index {
 }
 
 #[derive(Deserialize)]
-struct Field {
+pub(crate) struct Field {
     path: String,
     direction: Bson,
+}
+
+impl From<Field> for IndexField {
+    fn from(field: Field) -> Self {
+        Self {
+            path: field.path,
+            descending: field.direction == Bson::Int32(-1),
+        }
+    }
 }
 
 #[derive(Deserialize)]
@@ -103,10 +118,7 @@ impl Index {
     fn into_op(self, collection: String) -> Op {
         let is_geo = |field: &Field| field.direction.as_str().is_some();
         let geo = self.fields.iter().position(is_geo);
-        let fields = self.fields.into_iter().map(|field| IndexField {
-            path: field.path,
-            descending: field.direction == Bson::Int32(-1),
-        });
+        let fields = self.fields.into_iter().map(IndexField::from);
         Op::CreateIndexWith {
             collection,
             index: IndexSpec {
@@ -126,12 +138,15 @@ impl Index {
 
 /// The operations that give an existing `collection` a definition. Indexes whose build had failed are left out.
 pub fn operations(collection: &str, definition: &RawDocument) -> Result<Vec<Op>> {
+    let automatic = automatic::describe::restoring(definition)?;
+    let automatic = automatic.map(|step| step.into_op(collection)).transpose()?;
     let definition: Definition = bson::deserialize_from_slice(definition.as_bytes())
         .map_err(|error| Error::invalid(format!("invalid collection definition: {error}")))?;
     let collection = || collection.to_owned();
     let indexes = definition.indexes.into_iter();
     let indexes = indexes.filter(|index| index.state != "failed");
     let mut ops: Vec<Op> = indexes.map(|index| index.into_op(collection())).collect();
+    ops.extend(automatic);
     ops.extend(definition.total.map(|total| Op::KeepTotal {
         collection: collection(),
         path: total.path,

@@ -144,6 +144,7 @@ mod tests {
             key_encoding: KEY_ENCODING_VERSION,
             options: IndexOptions::default(),
             partial: None,
+            automatic: None,
             noted: Noted::default(),
         };
         collection.push_index(index).unwrap();

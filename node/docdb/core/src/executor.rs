@@ -67,15 +67,16 @@ pub(crate) fn ids(scan: &mut Scan<'_>, query: &Query) -> Result<Vec<Vec<u8>>> {
 /// The wanted matches of an unordered scan.
 fn sorted(scan: &mut Scan<'_>, query: &Query, keeps_documents: bool) -> Result<Vec<Row>> {
     let mut top = Top::new(query.wanted().unwrap_or(u64::MAX), scan.budget);
+    let mut key = Vec::new();
     scan.run(query, &mut |id, document| {
-        let mut key = query.sort.key(document)?;
+        query.sort.write_key(document, &mut key)?;
         key.extend_from_slice(id);
         let kept = if keeps_documents {
             document.as_bytes()
         } else {
             &[]
         };
-        top.offer(key, id, kept)?;
+        top.offer(&key, id, kept)?;
         Ok(true)
     })?;
     Ok(top.rows.into_sorted_vec())
@@ -140,7 +141,7 @@ impl<'a> Output<'a> {
 }
 
 /// A match waiting to be sorted. Keys end with the `_id`, so no two are equal.
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Default, PartialEq, Eq, PartialOrd, Ord)]
 struct Row {
     key: Vec<u8>,
     id: Vec<u8>,
@@ -148,53 +149,52 @@ struct Row {
 }
 
 impl Row {
+    /// Replaces the content, and returns its size.
+    fn set(&mut self, key: &[u8], id: &[u8], document: &[u8]) -> usize {
+        for (buffer, bytes) in [
+            (&mut self.key, key),
+            (&mut self.id, id),
+            (&mut self.document, document),
+        ] {
+            bytes.clone_into(buffer);
+            buffer.shrink_to(2 * bytes.len());
+        }
+        self.bytes()
+    }
+
     fn bytes(&self) -> usize {
         self.key.len() + self.id.len() + self.document.len() + size_of::<Self>()
     }
 }
 
 /// The first rows of all that were offered: a heap with the last of them on top.
-struct Top {
+struct Top<'a> {
     rows: BinaryHeap<Row>,
     count_max: u64,
     bytes: usize,
-    bytes_max: usize,
+    budget: &'a Budget<'a>,
 }
 
-impl Top {
-    fn new(count_max: u64, budget: &Budget<'_>) -> Self {
+impl<'a> Top<'a> {
+    fn new(count_max: u64, budget: &'a Budget<'a>) -> Self {
         Self {
             rows: BinaryHeap::new(),
             count_max,
             bytes: 0,
-            bytes_max: budget.memory_bytes_max,
+            budget,
         }
     }
 
-    fn offer(&mut self, key: Vec<u8>, id: &[u8], document: &[u8]) -> Result<()> {
-        if self.rows.len() as u64 >= self.count_max {
-            match self.rows.peek() {
-                Some(last) if key < last.key => {
-                    self.bytes -= last.bytes();
-                    self.rows.pop();
-                }
-                _ => return Ok(()),
-            }
+    fn offer(&mut self, key: &[u8], id: &[u8], document: &[u8]) -> Result<()> {
+        if (self.rows.len() as u64) < self.count_max {
+            let mut row = Row::default();
+            self.bytes += row.set(key, id, document);
+            self.rows.push(row);
+        } else if let Some(mut last) = self.rows.peek_mut().filter(|last| *key < *last.key) {
+            // For the newest documents, every match replaces a row, so its buffers are reused.
+            self.bytes -= last.bytes();
+            self.bytes += last.set(key, id, document);
         }
-        let row = Row {
-            key,
-            id: id.to_vec(),
-            document: document.to_vec(),
-        };
-        self.bytes += row.bytes();
-        if self.bytes > self.bytes_max {
-            let limit = format!("the limit of {} bytes sorted in memory", self.bytes_max);
-            return Err(exceeded(
-                &limit,
-                "add an index on the sort fields, narrow the filter or set a limit",
-            ));
-        }
-        self.rows.push(row);
-        Ok(())
+        self.budget.check_sorted(self.bytes)
     }
 }

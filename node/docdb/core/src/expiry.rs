@@ -179,7 +179,7 @@ pub(crate) fn step(
     let mut removed = 0;
     for id in ids {
         // The next look finds what is left.
-        if writer.written_bytes() > STEP_WRITTEN_BYTES_MAX {
+        if writer.step_bytes() > STEP_WRITTEN_BYTES_MAX {
             break;
         }
         if let Some(document) = writer.get(id)?

@@ -3,7 +3,9 @@
 
 use bson::{Bson, Document, RawDocument, doc};
 
+use crate::advice;
 use crate::aggregate::{self, Request};
+use crate::automatic::entries::{ARRAYS, OVERFLOW};
 use crate::catalog::{Collection, Index};
 use crate::error::{Error, Result};
 use crate::executor;
@@ -25,6 +27,16 @@ const RANGES_SHOWN_MAX: usize = 20;
 
 /// Explains a find, count, update, remove or aggregate by carrying out its reading part.
 pub(crate) fn explain(snapshot: &Snapshot<'_>, env: &str, op: &Op) -> Result<OpReply> {
+    let (plan, suggested) = advice::suggest(|| execute(snapshot, env, op));
+    let mut plan = plan?;
+    if !suggested.is_empty() {
+        plan.insert("suggestedIndexes", suggested);
+    }
+    let documents = vec![raw(&plan)?];
+    Ok(OpReply::Described { documents })
+}
+
+fn execute(snapshot: &Snapshot<'_>, env: &str, op: &Op) -> Result<Document> {
     let name = op
         .collection()
         .ok_or_else(|| Error::invalid("only an operation on a collection can be explained"))?;
@@ -37,9 +49,7 @@ pub(crate) fn explain(snapshot: &Snapshot<'_>, env: &str, op: &Op) -> Result<OpR
             seed: *seed,
             joined: None,
         };
-        return Ok(OpReply::Described {
-            documents: vec![raw(&aggregate::explain(snapshot, &request)?)?],
-        });
+        return aggregate::explain(snapshot, &request);
     }
     let collection = snapshot.catalog.require(env, name)?;
     let query = explained_query(snapshot, op)?;
@@ -57,12 +67,14 @@ pub(crate) fn explain(snapshot: &Snapshot<'_>, env: &str, op: &Op) -> Result<OpR
                 scan.effort.documents_matched
             }
         };
-        (plan(&scan, &query), returned)
+        let mut plan = plan(&scan, &query);
+        if let Some(index) = advice::geo_index(&scan, &query) {
+            plan.insert("suggestedIndexes", vec![index]);
+        }
+        (plan, returned)
     };
     plan.insert("documentsReturned", returned as i64);
-    Ok(OpReply::Described {
-        documents: vec![raw(&plan)?],
-    })
+    Ok(plan)
 }
 
 /// The plan of a scan that has run, what it examined, and the plans that lost against it.
@@ -211,6 +223,12 @@ pub(crate) fn describe_access(collection: &Collection, access: &Access) -> Docum
 fn range_text(index: &Index, range: &KeyRange) -> String {
     let prefix = keys::index_prefix(index.id).len();
     let start = range.start.get(prefix..).unwrap_or_default();
+    match (start, range.end.get(prefix..)) {
+        ([ARRAYS, ..], _) => return "documents with arrays".into(),
+        ([OVERFLOW], _) => return "documents that the index cannot hold".into(),
+        ([], Some([ARRAYS])) => return "all".into(),
+        _ => {}
+    }
     if after_prefix(&range.start) == range.end {
         return if start.is_empty() {
             "all".into()

@@ -33,6 +33,15 @@ pub(crate) fn find(filter: &Document, sort: &Document, skip: u64, limit: Option<
     }
 }
 
+/// `keys` maps paths to 1 or -1.
+pub(crate) fn fields(keys: &Document) -> Vec<IndexField> {
+    let fields = keys.iter().map(|(path, direction)| IndexField {
+        path: path.clone(),
+        descending: direction.as_i32() == Some(-1),
+    });
+    fields.collect()
+}
+
 pub(crate) fn find_op(find: FindOp) -> Op {
     let collection = COLLECTION.into();
     Op::Find { collection, find }
@@ -127,7 +136,7 @@ impl Fixture {
         }
     }
 
-    /// Creates and builds an index. `keys` maps paths to 1 or -1.
+    /// Creates and builds an index.
     pub(crate) fn index(
         &self,
         name: &str,
@@ -135,13 +144,9 @@ impl Fixture {
         unique: bool,
         options: IndexOptions,
     ) -> Result<()> {
-        let fields = keys.iter().map(|(path, direction)| IndexField {
-            path: path.clone(),
-            descending: direction.as_i32() == Some(-1),
-        });
         let index = IndexSpec {
             name: name.into(),
-            fields: fields.collect(),
+            fields: fields(keys),
             unique,
         };
         let collection = COLLECTION.into();
@@ -152,6 +157,17 @@ impl Fixture {
         })?;
         self.finish_builds();
         Ok(())
+    }
+
+    /// Asks for an automatic index, without building it.
+    pub(crate) fn request_index(&self, fields: Vec<IndexField>, requester: Option<u64>) {
+        let cause = "find".to_owned();
+        let step = crate::automatic::Step::Create {
+            fields,
+            cause,
+            requester,
+        };
+        self.write(step.into_op(COLLECTION).unwrap()).unwrap();
     }
 
     pub(crate) fn finish_builds(&self) {

@@ -241,6 +241,12 @@ fn write_operations() {
             index: IndexId(2),
             reason: "r".into(),
         },
+        WriteOp::Automatic {
+            collection: name(),
+            step: crate::automatic::Step::Used {
+                names: vec![name()],
+            },
+        },
     ];
     check(&variants, include_str!("golden/write_op.txt"));
 }

@@ -8,6 +8,7 @@
 use std::sync::Arc;
 
 use crate::apply::{Executed, Place, collection_by_id};
+use crate::automatic;
 use crate::catalog::{self, Collection, Index, IndexState, Noted};
 use crate::draft::Draft;
 use crate::error::{Error, ErrorCode, Result};
@@ -77,6 +78,7 @@ pub(crate) fn new_index(state: &mut State, spec: &IndexSpec, options: &IndexOpti
         },
         options: options.clone(),
         partial: None,
+        automatic: None,
         noted: Noted {
             entered: Some(0),
             ..Noted::default()
@@ -187,6 +189,9 @@ fn enter_next(
         Some(cursor) => IndexState::Building { cursor },
         None => IndexState::Ready,
     };
+    if is_complete {
+        automatic::replace_twin(draft, &mut moved, at);
+    }
     // Readers do not look at an index that is being built, so they need not wait for each step of it.
     let is_new = cursor.is_empty();
     if is_complete || is_new {
@@ -238,6 +243,10 @@ pub(crate) fn drop_index(
     name: &str,
 ) -> Result<Executed, Failure> {
     let Some(at) = collection.index_named(name) else {
+        if let Some(without) = automatic::without(draft, collection, name) {
+            state.put_collection(draft, without)?;
+            return Ok(OpReply::Done.into());
+        }
         return Err(Failure::Refused(Error::new(
             ErrorCode::IndexConflict,
             format!(

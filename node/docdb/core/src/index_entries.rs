@@ -8,6 +8,7 @@ mod paired;
 
 use bson::{RawBsonRef, RawDocument};
 
+use crate::automatic::entries::{ARRAYS, MARKER_AT, OVERFLOW, placed};
 use crate::catalog::Index;
 use crate::error::{Error, ErrorCode, Result};
 use crate::geo::{Geometry, cell};
@@ -41,6 +42,15 @@ pub(crate) fn of_document(
     document: &RawDocument,
     id: &[u8],
 ) -> Result<Entries> {
+    if index.is_automatic() {
+        let entries = combine(index, paths, &|at| index_values(document, &paths[at]), id);
+        return Ok(placed(
+            index,
+            entries.map(|(entries, _)| entries),
+            document,
+            id,
+        ));
+    }
     if let Some(partial) = &index.partial
         && !partial.matches(document)?
     {
@@ -278,6 +288,12 @@ pub(crate) fn entry_id<'a>(index: &Index, key: &'a [u8], value: &'a [u8]) -> Res
     } else {
         index.spec.fields.len()
     };
+    let key = match key.get(MARKER_AT).filter(|_| index.is_automatic()) {
+        Some(&OVERFLOW) => return Ok(&key[MARKER_AT + 1..]),
+        // The values begin one byte later.
+        Some(&ARRAYS) => &key[1..],
+        _ => key,
+    };
     Ok(&key[prefix_length(index, key, fields)?..])
 }
 
@@ -323,6 +339,7 @@ mod tests {
             key_encoding: 1,
             options: IndexOptions::default(),
             partial: None,
+            automatic: None,
             noted: Noted::default(),
         };
         (index, paths)

@@ -22,7 +22,7 @@
 //! | what requests of end users are held to | `guard` |
 //! | what exists, what is remembered | `catalog`, `state`, `session`, `change_log` |
 //! | feature level, dropped collections, restores | `manage`, `legacy`, `definition` |
-//! | indexes | `index_options`, `index_entries`, `index_build`, `owner_index`, `text`, `expiry` |
+//! | indexes | `index_options`, `index_entries`, `index_build`, `owner_index`, `automatic`, `advice`, `text`, `expiry` |
 //! | queries | `query`, `query_check`, `planner`, `scan`, `executor`, `near_scan`, `sample`, `explain`, `reader` |
 //! | aggregation | `aggregate`, `output`, `spill` |
 //! | the query language | `value`, `filter`, `update`, `projection`, `sort`, `collation`, `expr` |
@@ -38,7 +38,7 @@
 //!   `progress` carries out each command once.
 //! * A request retried under its [`SessionSequence`] takes effect once and returns its first outcome.
 //! * A query gives the same result whatever plan is chosen, from one consistent view. Only the order of documents with
-//!   equal sort keys, of groups, and of the fields of a covered query depends on the plan.
+//!   equal sort keys, of groups, and of the fields of a covered query depends on the plan, and never on an automatic index.
 //! * A guarded operation touches and shows only what its [`Guard`] allows, and nothing at all once the access document
 //!   that the guard was made from has changed.
 //! * A transaction is committed only while every document and query that it read would be read the same: strictly
@@ -47,8 +47,12 @@
 
 #![forbid(unsafe_code)]
 
+#[doc(hidden)]
+pub mod advice;
 mod aggregate;
 mod apply;
+#[doc(hidden)]
+pub mod automatic;
 mod catalog;
 mod change;
 pub mod change_log;

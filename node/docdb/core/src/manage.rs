@@ -27,7 +27,8 @@ use crate::write::Failure;
 /// The highest feature level that this release applies. Level 0 is the behavior of release 0.1.0. From level 1, dropped
 /// collections are retained, definitions are written to the change log, collections have an index on `_openid`, text
 /// indexes exist, and writes use the corrected query semantics. From level 2, new text indexes separate letters from
-/// digits, and writes sort place names by their own readings. Levels 2 to 4 also enable formats outside the database.
+/// digits, and writes sort place names by their own readings. From level 4, automatic indexes exist.
+/// Levels 2 to 4 also enable formats outside the database.
 pub const LEVEL: u32 = 4;
 
 /// An insert into this collection carries a [`Management`], because the public [`Op`] cannot gain a variant.
@@ -105,7 +106,7 @@ pub enum Management {
     },
     /// Changes nothing, and makes every replica hash its state as of this command.
     Check,
-    /// Starts to build the automatic `_openid` index of the collection with this name, if it needs one.
+    /// Starts to build the built-in `_openid` index of the collection with this name, if it needs one.
     IndexOwners(String),
     /// Gives a collection another name. A collection that has this name is dropped.
     Replace {

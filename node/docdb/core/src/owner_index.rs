@@ -1,4 +1,4 @@
-//! The automatic index on `_openid`, which every query of an end user under the default rule filters by.
+//! The built-in index on `_openid`, which every query of an end user under the default rule filters by.
 //!
 //! From feature level 1, a new collection gets it at once, and the leader adds it to any collection that has no
 //! equivalent index. It is sparse, so documents without an owner cost nothing.
@@ -38,34 +38,33 @@ fn is_definition(spec: &IndexSpec, options: &IndexOptions) -> bool {
     }
 }
 
-pub(crate) fn is_automatic(index: &Index) -> bool {
+pub(crate) fn is_built_in(index: &Index) -> bool {
     is_definition(&index.spec, &index.options)
 }
 
 /// Whether an app's collection has neither an index of this name nor another that serves the same queries.
 pub(crate) fn is_missing(collection: &Collection) -> bool {
-    let is_system = collection.env.starts_with('_') || collection.name.starts_with("_sys.");
     let serves = |index: &Index| {
         let is_on_owner = matches!(&index.spec.fields[..], [only] if only.path == PATH);
         let is_complete = index.is_maintained() && index.partial.is_none();
         index.spec.name == NAME || (is_on_owner && is_complete && index.geo_field().is_none())
     };
-    !is_system && !collection.indexes.iter().any(serves)
+    collection.belongs_to_app() && !collection.listed_indexes().any(serves)
 }
 
 pub(crate) fn is_building(collection: &Collection) -> bool {
     let mut indexes = collection.indexes.iter();
-    indexes.any(|index| matches!(index.state, IndexState::Building { .. }) && is_automatic(index))
+    indexes.any(|index| matches!(index.state, IndexState::Building { .. }) && is_built_in(index))
 }
 
-/// The position of the automatic index, if a user's index with this definition takes its name.
+/// The position of the built-in index, if a user's index with this definition takes its name.
 pub(crate) fn replaced_by(
     collection: &Collection,
     spec: &IndexSpec,
     options: &IndexOptions,
 ) -> Option<usize> {
     let at = collection.index_named(&spec.name)?;
-    let replaces = is_automatic(&collection.indexes[at]) && !is_definition(spec, options);
+    let replaces = is_built_in(&collection.indexes[at]) && !is_definition(spec, options);
     (replaces && !crate::legacy::is_active()).then_some(at)
 }
 

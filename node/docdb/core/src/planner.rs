@@ -4,6 +4,7 @@
 //! compete on the actual data (`race`), so there are no statistics that could be outdated. Every plan returns the same
 //! documents: ranges never exclude a match, and a document is matched again unless its key proves the match.
 
+mod automatic;
 mod bounds;
 mod race;
 mod special;
@@ -11,6 +12,7 @@ mod special;
 mod tests;
 
 pub(crate) use bounds::ranges;
+pub(crate) use race::{FETCH_COST, SCAN_COST};
 pub(crate) use special::distinct;
 
 use crate::catalog::{Collection, Index};
@@ -91,6 +93,10 @@ pub(crate) struct Plan {
     pub(crate) exact: bool,
     /// The query reads only fields that the index holds.
     pub(crate) covered: bool,
+    /// Documents with equal sort keys may come in another order than that of their `_id`s.
+    reorders_ties: bool,
+    /// The `_id`s of possible matches that an automatic index holds outside its order.
+    pub(crate) irregular: Vec<Vec<u8>>,
     /// Entries that planning has counted or tried. A lower bound for a plan that lost.
     pub(crate) examined: u64,
     /// The cost of those entries; reading one index key costs 1.
@@ -106,6 +112,8 @@ impl Plan {
             gathers: false,
             exact: false,
             covered: false,
+            reorders_ties: false,
+            irregular: Vec::new(),
             examined: 0,
             cost: 0,
         }
@@ -121,8 +129,13 @@ impl Plan {
     }
 
     /// Whether documents are produced in the requested order without reading ahead.
-    fn streams(&self) -> bool {
+    pub(crate) fn streams(&self) -> bool {
         self.ordered && !self.gathers
+    }
+
+    /// No plan reads less than one that reads only matches, in the requested order.
+    fn is_ideal(&self) -> bool {
+        self.exact && self.streams() && self.irregular.is_empty()
     }
 }
 
@@ -132,14 +145,23 @@ pub(crate) fn choose<'a>(
     collection: &'a Collection,
     query: &Query,
 ) -> Result<Scan<'a>> {
-    let mut plans = candidates(snapshot, collection, query)?;
+    let declared = candidates(snapshot, collection, query)?;
+    automatic::choose(snapshot, collection, query, declared)
+}
+
+fn best<'a>(
+    snapshot: &Snapshot<'a>,
+    collection: &'a Collection,
+    mut plans: Vec<Plan>,
+    query: &Query,
+) -> Result<Scan<'a>> {
     if plans.len() == 1 {
         return Ok(Scan::new(snapshot, collection, plans.remove(0), query));
     }
     race::run(snapshot, collection, plans, query)
 }
 
-/// The plans that may be the best one; at least one.
+/// The plans that may be the best one without automatic indexes; at least one.
 fn candidates(
     snapshot: &Snapshot<'_>,
     collection: &Collection,
@@ -173,13 +195,14 @@ fn candidates(
             unbounded.extend(Some(bounds.plan(at, index, query)).filter(Plan::streams));
         }
     }
-    // No plan reads less than one that reads only matches, in the requested order.
-    let is_ideal = |plan: &&Plan| plan.exact && plan.streams();
     let all = bounded.iter().map(|(_, plan)| plan).chain(&unbounded);
-    if let Some(ideal) = all.filter(is_ideal).max_by_key(|plan| plan.covered) {
+    if let Some(ideal) = all
+        .filter(|it| it.is_ideal())
+        .max_by_key(|plan| plan.covered)
+    {
         return Ok(vec![ideal.clone()]);
     }
-    let union = special::union(snapshot, collection, query)?;
+    let union = special::union(snapshot, collection, query, false)?;
     if let ([(1.., only)], None) = (bounded.as_slice(), &union)
         && only.streams()
         && by_id.access == whole(collection)
@@ -201,7 +224,8 @@ fn hinted(collection: &Collection, hint: &Hint, query: &Query) -> Result<Option<
         return Ok(None);
     }
     let mut indexes = collection.indexes.iter();
-    let Some(at) = indexes.position(|index| hint.names(&index.spec)) else {
+    let Some(at) = indexes.position(|index| hint.names(&index.spec) && !index.is_automatic())
+    else {
         return Err(Error::invalid(format!(
             "the hint {hint} matches no index of collection '{}'; use the name or the fields of an existing index",
             collection.name
@@ -218,19 +242,22 @@ fn hinted(collection: &Collection, hint: &Hint, query: &Query) -> Result<Option<
     ))
 }
 
-/// The ready indexes, with their positions, in which every match of `filter` has an entry.
+/// The ready declared indexes, with their positions, in which every match of `filter` has an entry.
 fn usable<'a>(
     collection: &'a Collection,
     filter: &'a Filter,
 ) -> impl Iterator<Item = (usize, &'a Index)> {
     let indexes = collection.indexes.iter().enumerate();
     indexes.filter(|(_, index)| {
-        index.is_ready() && !index.is_text() && holds_all_matches(index, filter)
+        index.is_ready()
+            && !index.is_text()
+            && !index.is_automatic()
+            && holds_all_matches(index, filter)
     })
 }
 
 /// Decides by what the filter implies, so it may reject an index that would do, but never accepts one that would not.
-fn holds_all_matches(index: &Index, filter: &Filter) -> bool {
+pub(crate) fn holds_all_matches(index: &Index, filter: &Filter) -> bool {
     let fields = &index.spec.fields;
     let in_part = (index.partial.as_ref()).is_none_or(|partial| filter.implies(partial));
     let is_present =

@@ -98,6 +98,20 @@ impl<'a> Budget<'a> {
         self.examined.set(examined);
     }
 
+    /// Refuses to hold more than the limit for a sort.
+    pub(crate) fn check_sorted(&self, bytes: usize) -> Result<()> {
+        if bytes <= self.memory_bytes_max {
+            return Ok(());
+        }
+        Err(exceeded(
+            &format!(
+                "the limit of {} bytes sorted in memory",
+                self.memory_bytes_max
+            ),
+            "add an index on the sort fields, narrow the filter or set a limit",
+        ))
+    }
+
     /// Refuses to go on past the deadline; looks at the clock only at some of the calls.
     pub(crate) fn check_time(&self, entries: u64) -> Result<()> {
         match entries.is_multiple_of(DEADLINE_CHECK_ENTRIES) {

@@ -2,6 +2,7 @@
 //! planner try several and keep the work of the best.
 
 pub(crate) mod cursor;
+mod irregular;
 mod prefetch;
 mod source;
 
@@ -11,11 +12,12 @@ use std::sync::atomic::Ordering;
 
 use bson::RawDocument;
 
+use crate::advice;
 use crate::catalog::Collection;
 use crate::error::{Error, Result};
 use crate::filter::Filter;
 use crate::keys;
-use crate::kv::{Family, View};
+use crate::kv::{Cursor, Family, View};
 use crate::planner::{Access, Plan};
 use crate::query::{Budget, Examined, Query, exceeded};
 use crate::read::Snapshot;
@@ -60,6 +62,7 @@ pub(crate) struct Scan<'a> {
     pub(crate) view: &'a dyn View,
     pub(crate) collection: &'a Collection,
     pub(crate) budget: &'a Budget<'a>,
+    pub(crate) now_ms: i64,
     pub(crate) plan: Plan,
     pub(crate) effort: Effort,
     /// Documents that earlier scans have taken from the same budget.
@@ -88,7 +91,12 @@ impl<'a> Scan<'a> {
             view: snapshot.view,
             collection,
             budget: snapshot.budget,
-            to_skip: if plan.ordered { query.skip } else { 0 },
+            now_ms: snapshot.now_ms,
+            to_skip: if plan.ordered && plan.irregular.is_empty() {
+                query.skip
+            } else {
+                0
+            },
             plan,
             effort: Effort::default(),
             examined_before: 0,
@@ -103,12 +111,13 @@ impl<'a> Scan<'a> {
     /// Calls `visit` for each match, in the plan's order, until it returns false. Call this or `count` once.
     pub(crate) fn run(&mut self, query: &Query, visit: &mut Visit<'_>) -> Result<()> {
         let outcome = match query.filter.text().filter(|_| query.needs_score) {
-            None => self.drain(query, visit),
+            None if self.plan.irregular.is_empty() => self.drain(query, visit),
+            None => self.drain_merged(query, visit),
             Some(search) => self.drain(query, &mut |id, document| {
                 visit(id, &text::with_score(search, document)?)
             }),
         };
-        self.report(outcome.is_ok());
+        self.report(query, outcome.as_ref().err());
         outcome
     }
 
@@ -120,7 +129,7 @@ impl<'a> Scan<'a> {
         visit: &mut Visit<'_>,
     ) -> Result<Option<Vec<u8>>> {
         let progress = self.pull(query, entries, visit);
-        self.report(progress.is_ok());
+        self.report(query, progress.as_ref().err());
         match (progress?, &self.source) {
             (Progress::Paused, Some(source)) => Ok(Some(source.id()?.to_vec())),
             _ => Ok(None),
@@ -171,14 +180,15 @@ impl<'a> Scan<'a> {
         self.pull(query, u64::MAX, visit).map(drop)
     }
 
-    /// Adds the effort to the budget, and a successful scan to the statistics of the indexes.
-    fn report(&self, has_succeeded: bool) {
+    /// Adds the effort to the budget and the advisor, and a successful scan to the statistics of the indexes.
+    fn report(&self, query: &Query, error: Option<&Error>) {
+        advice::note_scan(self, query, error);
         let indexes = &self.collection.indexes;
         for at in self.plan.access.branches().iter().filter_map(Access::index) {
             indexes[at]
                 .noted
                 .uses
-                .fetch_add(has_succeeded.into(), Ordering::Relaxed);
+                .fetch_add(error.is_none().into(), Ordering::Relaxed);
         }
         self.budget.note(Examined {
             keys: self.effort.keys_examined,
@@ -192,6 +202,11 @@ impl<'a> Scan<'a> {
             Some(source) => source,
             None => Prefetching::new(self.open(query)?),
         };
+        if let Source::Documents(cursor) = &mut source.source {
+            let progress = self.pull_documents(cursor.as_mut(), query, entries, visit);
+            self.source = Some(source);
+            return progress;
+        }
         let mut progress = Progress::Paused;
         for taken in 0..entries {
             if !source.advance()? {
@@ -205,6 +220,29 @@ impl<'a> Scan<'a> {
         }
         self.source = Some(source);
         Ok(progress)
+    }
+
+    /// The loop of a collection scan, which reads the keys of its matches only.
+    fn pull_documents(
+        &mut self,
+        cursor: &mut dyn Cursor,
+        query: &Query,
+        entries: u64,
+        visit: &mut Visit<'_>,
+    ) -> Result<Progress> {
+        for _ in 0..entries {
+            if !cursor.advance()? {
+                return Ok(Progress::Exhausted);
+            }
+            match self.examine(&query.filter, cursor.value())? {
+                Some(_) if self.to_skip > 0 => self.to_skip -= 1,
+                Some(document) if !visit(keys::document_id(cursor.key()), document)? => {
+                    return Ok(Progress::Stopped);
+                }
+                _ => {}
+            }
+        }
+        Ok(Progress::Paused)
     }
 
     /// Processes the current entry of `source`, the first of at most `entries`, and returns whether to continue.
@@ -252,9 +290,8 @@ impl<'a> Scan<'a> {
         }
         let document = match (source.document(), &source.source) {
             (Some(document), _) => Cow::Borrowed(document),
-            (_, Source::Documents(cursor)) => Cow::Borrowed(cursor.value()),
             (_, Source::Entries(..)) => Cow::Owned(self.fetch(id)?),
-            (_, Source::Ids(..)) => {
+            _ => {
                 let key = keys::document(self.collection.id, id);
                 match self.view.get(Family::Docs, &key)? {
                     Some(document) => Cow::Owned(document),
@@ -296,13 +333,7 @@ impl<'a> Scan<'a> {
 
     /// The document that an index entry names.
     pub(crate) fn fetch(&self, id: &[u8]) -> Result<Vec<u8>> {
-        let key = keys::document(self.collection.id, id);
-        self.view.get(Family::Docs, &key)?.ok_or_else(|| {
-            Error::internal(format!(
-                "an index of collection '{}' names a document that does not exist",
-                self.collection.name
-            ))
-        })
+        fetch(self.view, self.collection, id)
     }
 
     /// Charges a document to the budget, and returns it if it matches.
@@ -326,4 +357,14 @@ impl<'a> Scan<'a> {
         self.effort.documents_matched += u64::from(matches);
         Ok(matches.then_some(document))
     }
+}
+
+fn fetch(view: &dyn View, collection: &Collection, id: &[u8]) -> Result<Vec<u8>> {
+    let key = keys::document(collection.id, id);
+    view.get(Family::Docs, &key)?.ok_or_else(|| {
+        Error::internal(format!(
+            "an index of collection '{}' names a document that does not exist",
+            collection.name
+        ))
+    })
 }

@@ -134,16 +134,25 @@ impl Sort {
     /// Bytes whose `memcmp` order is the sort order. Fails if the fields are in parallel arrays of the document.
     pub fn key(&self, document: &RawDocument) -> Result<Vec<u8>> {
         let mut key = Vec::with_capacity(16 * self.fields.len());
+        self.write_key(document, &mut key)?;
+        Ok(key)
+    }
+
+    /// Like [`Self::key`], into a buffer whose content it replaces.
+    pub(crate) fn write_key(&self, document: &RawDocument, key: &mut Vec<u8>) -> Result<()> {
+        key.clear();
         for field in &self.fields {
             let value = match field.place(document)? {
                 Place::Value(value) => value,
                 Place::Array(..) if legacy::is_active() => field.legacy_value(document)?,
                 place if self.whole_arrays => arrays::whole_value(place)?,
-                Place::Array(..) => return self.key_with_arrays(document),
+                Place::Array(..) => {
+                    return self.key_with_arrays(document).map(|whole| *key = whole);
+                }
             };
-            self.encode(field, value, &mut key)?;
+            self.encode(field, value, key)?;
         }
-        Ok(key)
+        Ok(())
     }
 
     /// Appends one value of a key. Every part of every key is encoded here.

@@ -4,6 +4,7 @@ use std::sync::atomic::Ordering;
 
 use bson::{Document, doc};
 
+use crate::automatic;
 use crate::catalog::{Collection, Index, IndexState};
 use crate::error::Result;
 use crate::keys;
@@ -24,6 +25,12 @@ pub(crate) fn describe(view: &dyn View, collection: &Collection) -> Result<Docum
         index_bytes += bytes;
         indexes.push(described);
     }
+    let mut automatic = Document::new();
+    automatic::describe::add(collection, &mut automatic, |index| {
+        let (described, bytes) = describe_index(view, index, tally.documents)?;
+        index_bytes += bytes;
+        Ok(described)
+    })?;
     let mut described = doc! {
         "name": &*collection.name,
         "count": tally.documents as i64,
@@ -32,6 +39,7 @@ pub(crate) fn describe(view: &dyn View, collection: &Collection) -> Result<Docum
         "createdAt": bson::DateTime::from_millis(collection.created_ms),
         "indexes": indexes,
     };
+    described.extend(automatic);
     if let Some(total) = &collection.total {
         described.insert("total", total.describe(tally.total));
     }
@@ -79,7 +87,7 @@ pub(crate) fn describe_index(
 }
 
 /// Bytes of an index's entries before compression: those of a few, and as many more as there are documents.
-fn bytes_estimate(view: &dyn View, index: &Index, documents: u64) -> Result<u64> {
+pub(crate) fn bytes_estimate(view: &dyn View, index: &Index, documents: u64) -> Result<u64> {
     let range = keys::index_entries(index.id);
     let mut cursor = view.scan(Family::Index, &range, Direction::Forward);
     let (mut entries, mut bytes) = (0, 0);

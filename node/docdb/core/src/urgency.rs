@@ -4,6 +4,7 @@
 
 use bson::RawDocumentBuf;
 
+use crate::automatic::Step;
 use crate::command::{Change, Command, Target, WriteOp};
 use crate::manage::{self, Management};
 use crate::moving::MoveStep;
@@ -97,7 +98,12 @@ fn of_op(env: &str, op: &WriteOp) -> Urgency {
             }
         }
         WriteOp::Manage(management) => of_management(management),
-        WriteOp::BuildIndex { .. }
+        WriteOp::Automatic {
+            step: Step::Retire { .. },
+            ..
+        } => Urgency::Owner,
+        WriteOp::Automatic { .. }
+        | WriteOp::BuildIndex { .. }
         | WriteOp::ContinueBuild { .. }
         | WriteOp::ContinueTotal { .. }
         | WriteOp::RenameCollection { .. }

@@ -53,6 +53,8 @@ pub(crate) struct Writer<'a, 's> {
     changes: Vec<Vec<u8>>,
     /// Bytes of `changes` and of index entries.
     written_bytes: usize,
+    /// Bytes of the entries of automatic indexes, which must not cause a refusal.
+    automatic_bytes: usize,
     /// (index, field) pairs that became multikey.
     multikey: Vec<(usize, usize)>,
     /// Documents stored although they break the collection's schema.
@@ -73,6 +75,7 @@ impl<'a, 's> Writer<'a, 's> {
             now_ms,
             changes: Vec::new(),
             written_bytes: 0,
+            automatic_bytes: 0,
             multikey: Vec::new(),
             warnings: 0,
         }
@@ -86,6 +89,11 @@ impl<'a, 's> Writer<'a, 's> {
     /// Bytes of changes and index entries so far.
     pub(crate) fn written_bytes(&self) -> usize {
         self.written_bytes
+    }
+
+    /// The same with the entries of automatic indexes, for a command that can leave work to its next step.
+    pub(crate) fn step_bytes(&self) -> usize {
+        self.written_bytes + self.automatic_bytes
     }
 
     /// Holds a document that shall be stored to the collection's schema.
@@ -261,7 +269,11 @@ impl<'a, 's> Writer<'a, 's> {
             let new = self.entries(at, id, after)?;
             if old.keys != new.keys {
                 let entries = old.keys.iter().chain(&new.keys);
-                self.count_written(entries.map(Vec::len).sum())?;
+                let bytes: usize = entries.map(Vec::len).sum();
+                match self.collection.indexes[at].is_automatic() {
+                    true => self.automatic_bytes += bytes,
+                    false => self.count_written(bytes)?,
+                }
                 self.replace_entries(at, id, &old.keys, &new.keys)?;
             }
             self.note_multikey(at, &new);

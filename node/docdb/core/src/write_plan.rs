@@ -14,6 +14,7 @@ use std::collections::VecDeque;
 use bson::{RawDocument, RawDocumentBuf};
 use serde_bytes::ByteBuf;
 
+use crate::automatic;
 use crate::catalog;
 use crate::command::{
     Change, Command, CommandReply, SessionSequence, StepCounts, Target, WriteOne, WriteOp,
@@ -104,7 +105,7 @@ enum Work {
 struct ManyProgress {
     /// The session's own memory of earlier steps has been asked.
     is_resumed: bool,
-    /// The planner has decided between an index and a scan of the collection.
+    /// An index has been read. Until then each step is planned again: it may have run out of time, or an index may have become ready.
     is_planned: bool,
     /// Encoded `_id` up to which all is done; empty before the first step.
     done_to: Vec<u8>,
@@ -175,6 +176,18 @@ impl WritePlan {
             sort,
             removes: matches!(target.change, Change::Remove),
         })
+    }
+
+    /// Whether a step has matched a document, so that stopping now would leave the write half done.
+    #[doc(hidden)]
+    pub fn has_matched(&self) -> bool {
+        matches!(&self.work, Work::Many { progress, .. } if progress.counts.matched > 0)
+    }
+
+    /// Whether `next` only returns the outcome.
+    #[doc(hidden)]
+    pub fn is_done(&self) -> bool {
+        self.outcome.is_some()
     }
 
     /// What it has looked at so far to find documents.
@@ -367,7 +380,10 @@ fn work(op: Op) -> Result<Work> {
         Op::Insert {
             collection,
             documents,
-        } if collection == COMMANDS => WriteOp::Manage(Management::from_documents(&documents)?),
+        } if collection == COMMANDS => match automatic::command_in(&documents) {
+            Some(command) => command?,
+            None => WriteOp::Manage(Management::from_documents(&documents)?),
+        },
         Op::Insert {
             collection,
             documents,
@@ -583,7 +599,7 @@ fn next_ids(
     let collection = snapshot.catalog.require(env, &held.0.collection)?;
     let mut query = query_of(snapshot, held)?;
     query.after.clone_from(&progress.done_to);
-    if !std::mem::replace(&mut progress.is_planned, true) {
+    if !progress.is_planned {
         let mut scan = snapshot.plan(collection, &query)?;
         if !matches!(scan.plan.access, Access::Collection { .. }) {
             // The plan must not depend on the limit: a trial would read all documents up to it.
@@ -592,6 +608,7 @@ fn next_ids(
             query.limit = None;
             // A query by distance finds the nearest first.
             ids.sort_unstable();
+            progress.is_planned = true;
             progress.found = (ids.len() <= PLANNED_IDS_MAX).then(|| ids.into());
         }
     }

@@ -22,13 +22,14 @@ use super::stream::{
 };
 use super::unwind::Unwinding;
 use super::window::Windowing;
+use crate::advice;
 use crate::catalog::Collection;
 use crate::error::{Error, Result};
 use crate::explain;
 use crate::filter::Filter;
 use crate::guard::{Joined, denied};
 use crate::planner::Plan;
-use crate::query::parse_filter;
+use crate::query::{Query, parse_filter};
 use crate::read::Snapshot;
 use crate::sample;
 use crate::scan::Effort;
@@ -121,6 +122,24 @@ impl<'a> Engine<'a> {
             note_join(&mut joins.borrow_mut(), collection, &scan.plan, scan.effort);
         }
         Ok(())
+    }
+
+    /// Pushes a whole collection, because it has no index for filters like `join`.
+    pub(super) fn read_for_join(
+        &self,
+        collection: &Collection,
+        join: Result<Filter>,
+        sink: &mut dyn Sink,
+    ) -> Result<()> {
+        let examined = || self.snapshot.budget.examined.get().documents;
+        let before = examined();
+        // The scan's own finding is discarded, since it knows nothing of the join.
+        let (outcome, _) = advice::observe(|| self.run(Some(collection), &[], None, sink));
+        if let Ok(query) = join.and_then(Query::by_filter) {
+            let read = (&query, examined() - before);
+            advice::note_join(self.snapshot, collection, read, outcome.as_ref().err());
+        }
+        outcome
     }
 
     /// Runs the pipeline of the request itself. Returns its plan if the engine explains, and else an empty document.

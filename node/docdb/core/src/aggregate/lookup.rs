@@ -90,7 +90,7 @@ impl<'p> LookingUp<'p> {
         if let Table::Untried = self.table
             && !is_indexed(self.collection, foreign, values.contains(&RawBsonRef::Null))
         {
-            self.table = self.build(foreign)?;
+            self.table = self.build(foreign, &values)?;
         }
         if let Table::Built(table) = &self.table {
             return table.find(&values, &mut self.gathered);
@@ -135,7 +135,8 @@ impl<'p> LookingUp<'p> {
             .run(self.collection, stages, join, &mut self.gathered)
     }
 
-    fn build(&self, foreign: &'p Path) -> Result<Table<'p>> {
+    /// Reads the other collection. `values` are the first that will be looked up.
+    fn build(&self, foreign: &'p Path, values: &[RawBsonRef<'_>]) -> Result<Table<'p>> {
         let mut table = HashTable {
             memory: Memory::new(self.engine.resources()),
             documents: Vec::new(),
@@ -146,7 +147,10 @@ impl<'p> LookingUp<'p> {
             table: &mut table,
             foreign,
         };
-        self.engine.run(self.collection, &[], None, &mut building)?;
+        if let Some(collection) = self.collection {
+            self.engine
+                .read_for_join(collection, equality(foreign, values), &mut building)?;
+        }
         Ok(if table.is_too_large {
             Table::Unused
         } else {

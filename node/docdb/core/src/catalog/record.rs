@@ -7,6 +7,7 @@ use bson::RawDocumentBuf;
 use serde::{Deserialize, Serialize};
 
 use super::{Access, Collection, Index, IndexState, Noted};
+use crate::automatic::{Declined, Origin};
 use crate::codec::{self, Magic};
 use crate::keys::{CollectionId, IndexId};
 use crate::kv::{StorageError, StorageResult};
@@ -78,6 +79,19 @@ struct CollectionRecordWithTotal {
     total: TotalState,
 }
 
+/// The version of records with automatic or declined indexes. From feature level 4.
+const WITH_AUTOMATIC: u8 = 5;
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+struct CollectionRecordWithAutomatic {
+    /// A record of an earlier version.
+    #[serde(with = "serde_bytes")]
+    record: Vec<u8>,
+    /// One for each index.
+    origins: Vec<Option<Origin>>,
+    declined: Vec<Declined>,
+}
+
 impl Index {
     fn record(&self) -> IndexRecord {
         IndexRecord {
@@ -98,6 +112,7 @@ impl Index {
             key_encoding: record.key_encoding,
             options,
             partial: None,
+            automatic: None,
             noted: Noted::default(),
         }
     }
@@ -159,6 +174,20 @@ impl Collection {
 
     /// Reads the value of a collection's record.
     pub(crate) fn decode(id: CollectionId, bytes: &[u8]) -> StorageResult<Self> {
+        if codec::record_version(bytes) != Some(WITH_AUTOMATIC) {
+            return Self::decode_definition(id, bytes);
+        }
+        let read: CollectionRecordWithAutomatic =
+            codec::decode_record_as(Magic::Collection, WITH_AUTOMATIC, bytes)?;
+        let mut collection = Self::decode_definition(id, &read.record)?;
+        for (index, origin) in collection.indexes.iter_mut().zip(read.origins) {
+            index.automatic = origin;
+        }
+        collection.declined = read.declined;
+        Ok(collection)
+    }
+
+    fn decode_definition(id: CollectionId, bytes: &[u8]) -> StorageResult<Self> {
         match codec::record_version(bytes) {
             Some(WITH_ACCESS) => {
                 let read: CollectionRecordWithAccess =
@@ -191,6 +220,19 @@ impl Collection {
 
     /// The value of the collection's record.
     pub(crate) fn encode(&self) -> StorageResult<Vec<u8>> {
+        let record = self.encode_definition()?;
+        if self.declined.is_empty() && !self.indexes.iter().any(Index::is_automatic) {
+            return Ok(record);
+        }
+        let record = CollectionRecordWithAutomatic {
+            record,
+            origins: self.indexes.iter().map(|it| it.automatic.clone()).collect(),
+            declined: self.declined.clone(),
+        };
+        codec::encode_record_as(Magic::Collection, WITH_AUTOMATIC, &record)
+    }
+
+    fn encode_definition(&self) -> StorageResult<Vec<u8>> {
         let record = CollectionRecord {
             env: self.env.to_string(),
             name: self.name.to_string(),
@@ -265,6 +307,7 @@ mod tests {
             key_encoding: 1,
             options: IndexOptions::default(),
             partial: None,
+            automatic: None,
             noted: Noted::default(),
         };
         collection.push_index(index).unwrap();

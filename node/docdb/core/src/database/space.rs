@@ -1,7 +1,7 @@
 //! The sizes of collections, and the room that index builds take. All of it comes from the catalog; nothing is scanned.
 
 use super::Database;
-use crate::catalog::{Collection, IndexState};
+use crate::catalog::IndexState;
 use crate::command::{Command, WriteOp};
 use crate::error::Result;
 use crate::limits::STEP_DOCUMENTS_MAX;
@@ -31,9 +31,9 @@ pub struct CollectionSize {
     pub total: u64,
 }
 
-/// The node depends on the indexes of system collections, and a restore on those in its area.
-fn belongs_to_app(collection: &Collection) -> bool {
-    !collection.env.starts_with('_') && !collection.name.starts_with("_sys.")
+/// The estimated size of an entry of an index with this many fields.
+pub(crate) fn entry_bytes(fields: usize) -> u64 {
+    ENTRY_BYTES + FIELD_BYTES * fields as u64
 }
 
 #[doc(hidden)]
@@ -72,9 +72,9 @@ impl Database {
         let tally = state.tally(collection.id);
         let is_build = tally.documents > STEP_DOCUMENTS_MAX as u64
             && collection.index_named(&index.name).is_none();
-        (is_build && belongs_to_app(collection)).then(|| match text::is_index(index) {
+        (is_build && collection.belongs_to_app()).then(|| match text::is_index(index) {
             true => tally.bytes,
-            false => tally.documents * (ENTRY_BYTES + FIELD_BYTES * index.fields.len() as u64),
+            false => tally.documents * entry_bytes(index.fields.len()),
         })
     }
 
@@ -82,10 +82,11 @@ impl Database {
     /// are such builds, but the group's feature level does not allow that.
     pub fn build_failures(&self, reason: &str, now_ms: i64) -> Option<Result<Vec<Vec<u8>>>> {
         let (catalog, mut commands) = (self.catalog(), Vec::new());
-        for collection in catalog.all().filter(|one| belongs_to_app(one)) {
+        // The node depends on the indexes of system collections, and a restore on those in its area.
+        for collection in catalog.all().filter(|one| one.belongs_to_app()) {
             for index in &collection.indexes {
                 let is_building = matches!(index.state, IndexState::Building { .. });
-                if is_building && !owner_index::is_automatic(index) {
+                if is_building && !owner_index::is_built_in(index) && !index.is_automatic() {
                     let command = Command {
                         env: collection.env.to_string(),
                         session: None,

@@ -15,7 +15,7 @@ use crate::error::Result;
 use crate::value::check::array_document;
 use crate::value::compare::{Number, rank_of};
 use crate::value::path::{Leaf, Visit, Walk};
-use crate::value::{Path, compare, equal, malformed};
+use crate::value::{Path, compare, equal, field, malformed};
 
 /// A boolean combination of tests, all on the same path.
 #[derive(Debug, Clone)]
@@ -93,6 +93,12 @@ impl Condition {
             }
             Self::Not(condition) => Ok(!condition.matches_at(document, path)?),
             Self::Test(test) => {
+                // The most common test of a scan needs no decoded value.
+                if let (Test::Equal(RawBson::String(wanted)), [only]) = (test, path.parts())
+                    && let Some(text) = field::text(document, &only.name)
+                {
+                    return Ok(text == wanted.as_bytes());
+                }
                 let visit = |visit: Visit<'_>| test.matches(visit.value);
                 Walk::new(test.leaf(), visit).document(document, path.parts())
             }

@@ -1,5 +1,7 @@
 //! What the planner needs to know about the structure of a filter, beyond key ranges.
 
+use std::collections::BTreeSet;
+
 use bson::RawBsonRef;
 
 use super::condition::{Condition, Test};
@@ -52,6 +54,22 @@ impl Filter {
         disjunctions.take(DISJUNCTIONS_MAX)
     }
 
+    /// At most `count_max` of the paths for which [`Filter::constraints`] may be narrow.
+    pub(crate) fn compared_paths(&self, count_max: usize) -> BTreeSet<String> {
+        let mut paths = BTreeSet::new();
+        visit_compared(&self.root, &mut |path| {
+            if paths.len() < count_max {
+                paths.insert(path.to_owned());
+            }
+        });
+        paths
+    }
+
+    /// Whether the filter itself decides which index is used.
+    pub(crate) fn selects_index(&self) -> bool {
+        self.text().is_some() || self.near().is_some() || self.hint().is_some()
+    }
+
     /// The text search of the filter.
     pub(crate) fn text(&self) -> Option<&Search> {
         self.root.find_conjunct(&|node| match node {
@@ -91,6 +109,27 @@ fn collect_conjuncts<'n>(node: &'n Node, conjuncts: &mut Vec<&'n Node>) {
             .iter()
             .for_each(|node| collect_conjuncts(node, conjuncts)),
         node => conjuncts.push(node),
+    }
+}
+
+fn visit_compared(node: &Node, visit: &mut dyn FnMut(&str)) {
+    match node {
+        Node::All(nodes) => nodes.iter().for_each(|node| visit_compared(node, visit)),
+        // A path must be in every branch, so one is enough.
+        Node::Any(nodes) => (nodes.iter().take(1)).for_each(|node| visit_compared(node, visit)),
+        Node::Field {
+            path,
+            condition: Condition::Test(Test::AnyDocument(inner)),
+        } => {
+            visit_compared(inner, &mut |rest| visit(&format!("{path}.{rest}")));
+        }
+        Node::Field { path, .. } => visit(path.as_str()),
+        Node::Expression(expression) => {
+            for (path, _) in expression.equalities() {
+                visit(&path);
+            }
+        }
+        Node::Nor(_) | Node::Schema(_) | Node::Text(_) | Node::Modifier(_) => {}
     }
 }
 

@@ -1,11 +1,14 @@
 //! The key ranges of one index that hold all matches of a filter, and the plan that reads them.
 
 use super::{Access, Plan};
+use crate::automatic::entries::{self, ARRAYS, OVERFLOW};
 use crate::catalog::Index;
+use crate::error::Result;
 use crate::filter::{Filter, Interval};
 use crate::keys;
-use crate::kv::{Direction, KeyRange, after_prefix};
+use crate::kv::{Direction, Family, KeyRange, View, after_prefix};
 use crate::limits::{INDEX_KEY_BYTES_MAX, PLANNER_MERGE_RANGES_MAX, PLANNER_RANGES_MAX};
+use crate::op::IndexField;
 use crate::query::Query;
 use crate::sort::SortField;
 
@@ -21,8 +24,37 @@ pub(super) struct Bounds {
 }
 
 impl Bounds {
+    /// For an automatic index, these are the bounds of its regular entries.
     pub(super) fn of(index: &Index, filter: &Filter) -> Self {
-        let mut prefixes = vec![keys::index_prefix(index.id)];
+        let mut bounds = Self::after(keys::index_prefix(index.id), index, filter, false);
+        if let Some(last) = bounds.ranges.last_mut().filter(|_| index.is_automatic()) {
+            last.end = std::mem::take(&mut last.end).min(entries::prefix(index, ARRAYS));
+        }
+        bounds
+    }
+
+    /// The ranges of an index's irregular entries that may hold matches. Empty if it has no such entries.
+    pub(super) fn irregular(
+        view: &dyn View,
+        index: &Index,
+        filter: &Filter,
+    ) -> Result<Vec<KeyRange>> {
+        let all = entries::from_marker(index, ARRAYS);
+        if !index.is_automatic()
+            || !view
+                .scan(Family::Index, &all, Direction::Forward)
+                .advance()?
+        {
+            return Ok(Vec::new());
+        }
+        let mut ranges = Self::after(all.start, index, filter, true).ranges;
+        ranges.push(entries::from_marker(index, OVERFLOW));
+        Ok(ranges)
+    }
+
+    /// The bounds of the entries whose values follow `prefix`. With `has_arrays`, any field may come from an array.
+    fn after(prefix: Vec<u8>, index: &Index, filter: &Filter, has_arrays: bool) -> Self {
+        let mut prefixes = vec![prefix];
         let (mut points, mut fixed) = (0, 0);
         for position in 0..index.spec.fields.len() {
             // Conditions on two fields of an array may hold for different elements, which share no paired entry.
@@ -32,7 +64,7 @@ impl Bounds {
             {
                 break;
             }
-            let intervals = intervals(index, position, filter);
+            let intervals = intervals(index, position, filter, has_arrays);
             // The size of the filter limits one list of intervals, but not a product of lists.
             if (position > 0 && is_too_large(&prefixes, &intervals))
                 || intervals.iter().any(Interval::is_all)
@@ -77,9 +109,14 @@ impl Bounds {
     /// The cheapest way to read the ranges for `query`.
     pub(super) fn plan(mut self, at: usize, index: &Index, query: &Query) -> Plan {
         let exact = self.is_exact(index, &query.filter);
-        let in_turn = self.order(index, query, self.fixed);
+        let order = |skipped: usize| {
+            let direction = self.order(index, query, skipped)?;
+            let reorders = reorders_ties(&index.spec.fields[skipped..], direction, query);
+            (!reorders || !index.is_automatic()).then_some((direction, reorders))
+        };
+        let in_turn = order(self.fixed);
         let merged = (self.ranges.len() <= PLANNER_MERGE_RANGES_MAX)
-            .then(|| self.order(index, query, self.points))
+            .then(|| order(self.points))
             .flatten();
         if self.points == index.spec.fields.len() && !index.spec.unique && !query.after.is_empty() {
             // The entries of one key are in `_id` order, so a page can begin directly after the previous one.
@@ -95,8 +132,9 @@ impl Bounds {
         };
         Plan {
             exact,
-            covered: exact && covers(index, query),
-            ..Plan::new(access, order)
+            covered: exact && !index.is_automatic() && covers(index, query),
+            reorders_ties: order.is_some_and(|(_, reorders)| reorders),
+            ..Plan::new(access, order.map(|(direction, _)| direction))
         }
     }
 
@@ -148,6 +186,19 @@ impl Bounds {
     }
 }
 
+/// Whether entries that are ordered by `fields` can give equal sort keys in another order than that of their `_id`s.
+fn reorders_ties(fields: &[IndexField], direction: Direction, query: &Query) -> bool {
+    let is_sorted = |path: &str| {
+        query
+            .sort
+            .fields()
+            .iter()
+            .any(|it| it.path.as_str() == path)
+    };
+    let has_ties = !query.sort.is_empty() && !is_sorted("_id");
+    has_ties && (direction == Direction::Backward || !fields.iter().all(|it| is_sorted(&it.path)))
+}
+
 /// Whether the query reads only top-level fields that the index holds.
 pub(super) fn covers(index: &Index, query: &Query) -> bool {
     let is_held = |path: &String| {
@@ -158,12 +209,17 @@ pub(super) fn covers(index: &Index, query: &Query) -> bool {
 }
 
 /// The keys that one field of an index has in all matches.
-pub(super) fn intervals(index: &Index, position: usize, filter: &Filter) -> Vec<Interval> {
+pub(super) fn intervals(
+    index: &Index,
+    position: usize,
+    filter: &Filter,
+    has_arrays: bool,
+) -> Vec<Interval> {
     let field = &index.spec.fields[position];
     if index.geo_field() == Some(position) {
         return filter.geo_constraints(&field.path);
     }
-    let intervals = filter.constraints(&field.path, index.multikey[position]);
+    let intervals = filter.constraints(&field.path, has_arrays || index.multikey[position]);
     if field.descending {
         intervals.iter().rev().map(Interval::descending).collect()
     } else {

@@ -16,9 +16,9 @@ use crate::scan::{Effort, GATHERED_ID_OVERHEAD_BYTES, Progress, Scan, cursor};
 use crate::state::load_tally;
 
 /// The cost of reading and matching the next document of a collection scan. Reading an index key costs 1.
-const SCAN_COST: u64 = 3;
+pub(crate) const SCAN_COST: u64 = 3;
 /// The cost of fetching and matching a document by `_id`.
-const FETCH_COST: u64 = 9;
+pub(crate) const FETCH_COST: u64 = 9;
 /// The cost of sorting one match in memory.
 const SORT_COST: u64 = 1;
 /// The cost of a plan that would exceed a limit of the budget.
@@ -49,7 +49,10 @@ pub(super) fn run<'a>(
     let mut planning = Effort::default();
     let mut failed = Vec::new();
     let winner = loop {
-        let bound = |at: &usize| candidates[*at].scan.plan.cost;
+        let bound = |at: &usize| {
+            let plan = &candidates[*at].scan.plan;
+            plan.cost + plan.irregular.len() as u64 * FETCH_COST
+        };
         let at = (0..candidates.len()).min_by_key(bound).unwrap_or_default();
         if candidates[at].is_final || candidates.len() == 1 {
             break candidates.remove(at);

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 
 use super::bounds::{Bounds, covers, extended, intervals, is_too_large};
-use super::{Access, Plan, holds_all_matches, id_access, usable, whole};
+use super::{Access, Plan, automatic, holds_all_matches, id_access, usable, whole};
 use crate::catalog::Collection;
 use crate::error::{Error, ErrorCode, Result};
 use crate::filter::Filter;
@@ -20,11 +20,13 @@ pub(super) fn union(
     snapshot: &Snapshot<'_>,
     collection: &Collection,
     query: &Query,
+    uses_automatic: bool,
 ) -> Result<Option<Plan>> {
     'alternatives: for branches in query.filter.alternatives(PLANNER_UNION_BRANCHES_MAX) {
         let (mut parts, mut exact) = (Vec::with_capacity(branches.len()), true);
         for branch in &branches {
-            let Some((access, is_exact)) = best_for_branch(snapshot.view, collection, branch)?
+            let Some((access, is_exact)) =
+                best_for_branch(snapshot.view, collection, branch, uses_automatic)?
             else {
                 continue 'alternatives;
             };
@@ -44,12 +46,15 @@ fn best_for_branch(
     view: &dyn View,
     collection: &Collection,
     filter: &Filter,
+    uses_automatic: bool,
 ) -> Result<Option<(Access, bool)>> {
     let by_id = id_access(collection, filter);
     if !matches!(by_id, Access::Collection { .. }) {
         return Ok(Some((by_id, false)));
     }
-    let bounds = usable(collection, filter).map(|(at, index)| (at, Bounds::of(index, filter)));
+    let automatic = automatic::usable(collection).filter(|_| uses_automatic);
+    let indexes = usable(collection, filter).chain(automatic);
+    let bounds = indexes.map(|(at, index)| (at, Bounds::of(index, filter)));
     let bounded: Vec<_> = bounds.filter(|(_, bounds)| bounds.fields() > 0).collect();
     let mut ranked = Vec::with_capacity(bounded.len());
     for (_, bounds) in &bounded {
@@ -66,8 +71,10 @@ fn best_for_branch(
     let Some(((at, bounds), _)) = best else {
         return Ok((by_id != whole(collection)).then_some((by_id, false)));
     };
-    let exact = bounds.is_exact(&collection.indexes[at], filter);
-    let ranges = bounds.ranges;
+    let irregular = Bounds::irregular(view, &collection.indexes[at], filter)?;
+    let exact = irregular.is_empty() && bounds.is_exact(&collection.indexes[at], filter);
+    let mut ranges = bounds.ranges;
+    ranges.extend(irregular);
     Ok(Some((Access::Index { at, ranges }, exact)))
 }
 
@@ -107,7 +114,7 @@ pub(super) fn near(collection: &Collection, path: &str, query: &Query) -> Result
         }
         let mut prefixes = vec![keys::index_prefix(index.id)];
         for position in 0..field {
-            let intervals = intervals(index, position, &query.filter);
+            let intervals = intervals(index, position, &query.filter, false);
             if !intervals.iter().all(|interval| interval.point)
                 || is_too_large(&prefixes, &intervals)
             {

@@ -572,7 +572,7 @@ fn compare_plans(
         let indexes =
             indexes.map(|(at, index)| Bounds::of(index, &query.filter).plan(at, index, &query));
         for plan in indexes
-            .chain(special::union(snapshot, collection, &query)?)
+            .chain(special::union(snapshot, collection, &query, false)?)
             .chain([by_id(collection, &query)])
         {
             let described = crate::explain::describe_access(collection, &plan.access);

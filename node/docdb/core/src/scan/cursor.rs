@@ -22,6 +22,7 @@ pub(crate) fn ranges<'a>(
     direction: Direction,
 ) -> Box<dyn Cursor + 'a> {
     match ranges {
+        [only] => view.scan(family, only, direction),
         [first, .., last] if ranges.len() > SEPARATE_CURSORS_MAX => {
             let (start, end) = (first.start.clone(), last.end.clone());
             Box::new(Skipping {

@@ -62,11 +62,7 @@ impl<'a> Prefetching<'a> {
         collection: CollectionId,
         wanted: u64,
     ) -> Result<()> {
-        if wanted < 2
-            || self.is_cold
-            || !self.batch.is_empty()
-            || matches!(self.source, Source::Documents(_))
-        {
+        if wanted < 2 || self.is_cold || !self.batch.is_empty() {
             return Ok(());
         }
         let count = wanted.min(BATCH_DOCUMENTS_MAX) as usize;

@@ -11,14 +11,26 @@ use crate::error::Result;
 /// The value of the first field called `name`.
 pub(crate) fn get<'a>(document: &'a RawDocument, name: &str) -> Result<Option<RawBsonRef<'a>>> {
     match find(document.as_bytes(), name.as_bytes()) {
-        Found::Value(value) => Ok(Some(value)),
+        Found::Value(kind, bytes) => match parse(kind, bytes) {
+            None => document.get(name).map_err(malformed),
+            value => Ok(value),
+        },
         Found::Nothing => Ok(None),
         Found::Unusual => document.get(name).map_err(malformed),
     }
 }
 
+/// The bytes of the first field called `name`, if it is a string. Their encoding is not checked.
+pub(crate) fn text<'a>(document: &'a RawDocument, name: &str) -> Option<&'a [u8]> {
+    match find(document.as_bytes(), name.as_bytes()) {
+        Found::Value(0x02, bytes) => bytes.get(LENGTH_BYTES..)?.strip_suffix(&[0]),
+        _ => None,
+    }
+}
+
 enum Found<'a> {
-    Value(RawBsonRef<'a>),
+    /// The type and the bytes of a value.
+    Value(u8, &'a [u8]),
     Nothing,
     /// Malformed, or of a type that is read elsewhere.
     Unusual,
@@ -37,7 +49,7 @@ fn find<'a>(bytes: &'a [u8], name: &[u8]) -> Found<'a> {
                 Found::Unusual
             };
         }
-        let Some(name_length) = after.iter().position(|byte| *byte == 0) else {
+        let Some(name_length) = first_zero(after) else {
             return Found::Unusual;
         };
         let value = &after[name_length + 1..];
@@ -45,11 +57,23 @@ fn find<'a>(bytes: &'a [u8], name: &[u8]) -> Found<'a> {
             return Found::Unusual;
         };
         if after[..name_length] == *name {
-            return parse(*kind, &value[..size]).map_or(Found::Unusual, Found::Value);
+            return Found::Value(*kind, &value[..size]);
         }
         rest = &value[size..];
     }
     Found::Unusual
+}
+
+/// The position of the first zero byte. Most names end within the first word, which is tested at once.
+fn first_zero(bytes: &[u8]) -> Option<usize> {
+    const ONES: u128 = u128::MAX / 0xff;
+    if let Some(word) = bytes.first_chunk().map(|word| u128::from_le_bytes(*word)) {
+        let zeros = word.wrapping_sub(ONES) & !word & (ONES << 7);
+        if zeros != 0 {
+            return Some(zeros.trailing_zeros() as usize / 8);
+        }
+    }
+    bytes.iter().position(|byte| *byte == 0)
 }
 
 /// How many bytes a value of this type takes; `None` for rare types and truncated lengths.
