@@ -153,3 +153,34 @@ test('a viewer reads no traces and runs no scripts', async () => {
   }
   await cli('operator', 'remove', name);
 });
+
+test('a function that times out in scans names the index in its log and trace, and not to its user', async () => {
+  const sales = await createCollection();
+  await deploy({
+    fill: `async () => { ${SDK};
+      for (let i = 0; i < 30; i++) await cloud.database().collection('${sales}').add({ data: Array.from({ length: 1000 }, (_, at) => ({ buyer: i, at })) });
+    }`,
+  }, { timeout: 60 });
+  await phone.cloud.callFunction({ name: 'fill' });
+  const scan = `async ({ times, transport }) => { ${SDK};
+    process.env.DATABASE_TRANSPORT = transport;
+    for (let i = 0; i < times; i++) await cloud.database().collection('${sales}').where({ buyer: -1 }).orderBy('at', 'desc').get();
+  }`;
+  await deploy({ scan, hang: '() => new Promise((resolve) => setTimeout(resolve, 60000))' }, { timeout: 3 });
+  const remedy = new RegExp(`scans collection .* \`yunbase db index create ${sales} buyer at:-1 --env ${env}\`$`);
+  for (const [transport, isShared] of [['direct', false], ['direct', true], ['http', true]]) {
+    await cli('policy', 'set', `shared_workers=${isShared}`);
+    await retry(() => phone.cloud.callFunction({ name: 'scan', data: { transport, times: 1 } }));
+    const error = await errorOf(phone.cloud.callFunction({ name: 'scan', data: { transport, times: 1e9 } }));
+    assert.match(error.errMsg, /because of a slow database query/);
+    assert.doesNotMatch(error.errMsg, new RegExp(`${sales}|buyer|raise`));
+    await retry(async () => {
+      const { spans, calls } = await trace(error.requestID);
+      assert.match(spans[0].message, remedy);
+      assert.match(calls[0].message, remedy);
+    });
+  }
+  assert.match((await errorOf(phone.cloud.callFunction({ name: 'hang' }))).errMsg, /raise its timeout/);
+  await cli('db', 'index', 'create', sales, 'buyer', 'at:-1', '--wait');
+  await phone.cloud.callFunction({ name: 'scan', data: { times: 10 } });
+});

@@ -85,15 +85,28 @@ impl ScanThreads {
         &self,
         scan: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, ScanError> {
+        self.run_for(QUICK, |_| scan()).await
+    }
+
+    /// Like [`Self::run`], with `quick` of processor time at normal priority. The argument of `scan` returns the time used so far.
+    #[doc(hidden)]
+    pub async fn run_for<T: Send + 'static>(
+        &self,
+        quick: Duration,
+        scan: impl FnOnce(&dyn Fn() -> Duration) -> T + Send + 'static,
+    ) -> Result<T, ScanError> {
         let priority = Arc::new(Priority::default());
         let lowering = LowerOnDrop(priority.clone());
-        let mut answered = self.start(priority, scan)?;
-        let mut left = QUICK;
+        let mut answered = self.start(priority, move || {
+            let time = CpuTime::start();
+            scan(&|| time.used())
+        })?;
+        let mut left = quick;
         while !left.is_zero() {
             if let Ok(outcome) = tokio::time::timeout(left, &mut answered).await {
                 return outcome.map_err(|_| ScanError::Broken);
             }
-            left = QUICK.saturating_sub(lowering.0.used());
+            left = quick.saturating_sub(lowering.0.used());
         }
         lowering.0.lower();
         answered.await.map_err(|_| ScanError::Broken)

@@ -5,6 +5,8 @@
 
 mod peers;
 mod ring;
+#[doc(hidden)]
+pub mod scans;
 #[cfg(test)]
 mod tests;
 
@@ -24,6 +26,7 @@ use yunbase_proto::Trace;
 
 pub use self::peers::{SpansRequest, forget_on_peers, of_peers, serve_peers};
 use self::ring::Rings;
+use self::scans::Waiters;
 
 /// The action of a function call's span.
 pub const FUNCTION: &str = "function";
@@ -52,6 +55,9 @@ const ROUTINE: [ErrorCode; 3] = [
 /// The spans of one node.
 pub struct Traces {
     node: u64,
+    /// The calls and requests that wait for scans.
+    #[doc(hidden)]
+    pub waiters: Waiters,
     failures: Mutex<Rings>,
     others: Mutex<Rings>,
     /// The policies, and whether this is a development node.
@@ -62,6 +68,7 @@ impl Traces {
     pub(crate) fn new(node: u64) -> Self {
         Self {
             node,
+            waiters: Waiters::default(),
             failures: Mutex::new(Rings::new(BYTES_MAX)),
             others: Mutex::new(Rings::new(BYTES_MAX)),
             settings: OnceLock::new(),
@@ -93,6 +100,9 @@ impl Traces {
 
     /// Records a span that ended at `now_ms` after the time `took`.
     pub fn add(&self, env: &str, mut span: Span, took: Duration, now_ms: i64) {
+        if has_failed(&span) {
+            self.waiters.explain(env, &mut span);
+        }
         span.node = self.node;
         span.took_us = u64::try_from(took.as_micros()).unwrap_or(u64::MAX);
         span.started_at_ms = now_ms.saturating_sub_unsigned(span.took_us / 1000);

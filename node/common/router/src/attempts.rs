@@ -24,7 +24,7 @@ const RETRY_PAUSE_MIN: Duration = Duration::from_millis(5);
 const RETRY_PAUSE_MAX: Duration = Duration::from_millis(200);
 /// Longest one forwarded attempt may take before it is tried again: a leader that has just been cut off
 /// would otherwise hold calls until their deadline.
-const ATTEMPT_TIMEOUT: Duration = Duration::from_millis(3000);
+pub(crate) const ATTEMPT_TIMEOUT: Duration = Duration::from_millis(3000);
 
 impl Router {
     pub(crate) async fn read(
@@ -58,7 +58,8 @@ impl Router {
                     level: level_code(call.read_level),
                 };
                 let request = self.request(group, env, body, None, request_id);
-                Box::pin(self.attempt_elsewhere(request, call.deadline)).await
+                let attempt = Box::pin(self.attempt_elsewhere(request, call.deadline));
+                self.follow_forwarded(group, env, request_id, attempt).await
             };
             match attempt {
                 Attempt::Done(Err(failure)) if failure.is_moved() => {
@@ -100,7 +101,9 @@ impl Router {
             } else {
                 let body = ForwardBody::Write(call.op.clone());
                 let request = self.request(group, &call.env, body, Some(session), &call.request_id);
-                Box::pin(self.attempt_elsewhere(request, call.deadline)).await
+                let attempt = Box::pin(self.attempt_elsewhere(request, call.deadline));
+                self.follow_forwarded(group, &call.env, &call.request_id, attempt)
+                    .await
             };
             doubtful |= matches!(attempt, Attempt::Unknown(_));
             let waited = match attempt {
@@ -117,7 +120,7 @@ impl Router {
     }
 
     /// The replica of `group` on this node, if it leads. On a hung disk, it cannot record that it has handed over.
-    fn leading(&self, group: GroupId) -> Option<Arc<GroupRuntime>> {
+    pub(crate) fn leading(&self, group: GroupId) -> Option<Arc<GroupRuntime>> {
         self.group(group)
             .filter(|local| local.is_leader() && !self.map.fitness().has_hung_disk())
     }
@@ -140,7 +143,7 @@ impl Router {
             env: env.to_owned(),
             group: group.0,
             body,
-            key_id: None,
+            key_id: crate::requester::current().forwarded(),
             session: session.map(|name| (name.session, name.sequence)),
             remaining_ms: 0,
             request_id: request_id.to_owned(),
@@ -199,7 +202,7 @@ impl Router {
         }
     }
 
-    async fn forward_to_leader<T>(
+    pub(crate) async fn forward_to_leader<T>(
         &self,
         request: &mut ForwardRequest,
         deadline: Instant,

@@ -27,6 +27,8 @@ use request::Id;
 pub(crate) use request::{Request, named, opening};
 use worker::{Ask, Worker};
 
+use crate::scans::Origin;
+
 /// Snapshots that the cursors of one group may hold at once.
 const SNAPSHOTS_MAX: usize = 16;
 /// Requests that may wait for one cursor.
@@ -61,14 +63,18 @@ impl Cursors {
     /// Returns the page that `request` asks for. A new snapshot sees the time `now_ms`.
     pub(crate) async fn page(
         &self,
-        env: &str,
+        origin: Origin,
         request: Request,
         now_ms: i64,
         deadline: Instant,
     ) -> Result<OpReply, Failure> {
-        let worker = self.worker(env, &request, now_ms)?;
+        let worker = self.worker(&origin.env, &request, now_ms)?;
         let (reply, replied) = oneshot::channel();
-        match worker.try_send(Ask { request, reply }) {
+        match worker.try_send(Ask {
+            origin,
+            request,
+            reply,
+        }) {
             Ok(()) => {}
             Err(mpsc::TrySendError::Full(_)) => {
                 return Err(overloaded("too many requests are waiting for this cursor"));

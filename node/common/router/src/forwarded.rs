@@ -67,6 +67,9 @@ impl Router {
             let leader = local.leader().filter(|_| self.lives_here(&local));
             return ForwardResponse::NotLeader { leader };
         }
+        if let Some(response) = self.tell_about(&request) {
+            return response;
+        }
         let session = request.session();
         let outcome = match request.body {
             ForwardBody::OpenSession => {

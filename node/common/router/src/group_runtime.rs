@@ -1,46 +1,37 @@
 //! The runtime of one group on this node: executes calls on its database through its Raft group.
 //!
-//! Reads wait for a barrier and then read the local replica. Writes are planned here, on the leader, and proposed as
-//! one or more commands. The state machine detects duplicate commands.
+//! This file has the group's state, its leadership and its proposals; `read` and `write` run the operations.
+
+mod read;
+mod write;
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
-use yunbase_base::call::{
-    Failure, RESOURCE_INSUFFICIENT, ReadLevel, Retry, SessionSequence, overloaded,
-};
+use yunbase_base::call::{Failure, RESOURCE_INSUFFICIENT, Retry, SessionSequence, overloaded};
 use yunbase_base::error_code::ErrorCode;
-use yunbase_base::scan_threads::{ScanError, ScanThreads};
-use yunbase_base::shared_barrier;
+use yunbase_base::scan_threads::ScanThreads;
 use yunbase_base::spill::SpillFolder;
 use yunbase_consensus::{
-    Admission, Barrier, Group, GroupId, GroupStatus, Leadership, NodeId, ProposeError, ReadError,
+    Admission, Group, GroupId, GroupStatus, Leadership, NodeId, ProposeError, ReadError,
 };
-use yunbase_docdb_core::command::{
-    CommandReply, SessionSequence as StateSequence, decode_reply, open_portable_session,
-};
+use yunbase_docdb_core::command::{CommandReply, decode_reply, open_portable_session};
 use yunbase_docdb_core::op::{Op, OpReply};
 use yunbase_docdb_core::urgency::Urgency;
-use yunbase_docdb_core::{Budget, Database, Step, WritePlan, limits};
-use yunbase_insight::{Ran, Recorder};
+use yunbase_docdb_core::{Database, limits};
+use yunbase_insight::Recorder;
 
 use crate::confirmations::Confirmations;
-use crate::cursors::{self, Cursors};
+use crate::cursors::Cursors;
 use crate::disk_space::Reserve;
-use crate::read_cost::ReadCost;
-use crate::scan_places::{Limit, ScanPlaces};
-
-/// How long a query may run on a request thread before it starts again on a scan thread. Handing a short query to
-/// another thread costs more than the query.
-const INLINE_TIME_MAX: Duration = Duration::from_micros(500);
+use crate::requester::Requester;
+use crate::scans::{Origin, Scans};
 
 /// Pause between attempts at a barrier while there is no leader; a new one cuts it short.
 const BARRIER_PAUSE: Duration = Duration::from_millis(100);
-
-type ReadOutcome = Result<OpReply, yunbase_docdb_core::Error>;
 
 /// What came of one attempt at a call.
 #[derive(Debug)]
@@ -71,10 +62,7 @@ pub struct GroupRuntime {
     database: Arc<Database>,
     leadership: watch::Receiver<Leadership>,
     applied: watch::Receiver<u64>,
-    scans: ScanPlaces,
-    /// The last plain query took longer than [`INLINE_TIME_MAX`], so the next one goes to a scan thread. While queries
-    /// wait for the disk, they thus stay off the request threads.
-    was_slow: AtomicBool,
+    scans: Arc<Scans>,
     confirmations: Confirmations,
     /// One at a time.
     pattern_writes: Arc<Semaphore>,
@@ -103,12 +91,11 @@ impl GroupRuntime {
             cursors: Cursors::new(database.clone(), scan_threads.clone(), spill.clone()),
             user_documents_examined_max: AtomicU64::new(limits::READ_DOCUMENTS_EXAMINED_MAX),
             disk_reserve_bytes: AtomicU64::new(0),
-            scans: ScanPlaces::new(group.id(), scan_threads),
+            scans: Scans::new(group.id(), database.clone(), recorder.clone(), scan_threads),
             group,
             database,
             leadership,
             applied,
-            was_slow: AtomicBool::new(false),
             confirmations: Confirmations::default(),
             pattern_writes: Arc::new(Semaphore::new(1)),
             spill,
@@ -165,7 +152,7 @@ impl GroupRuntime {
 
     /// Where reads run that may take long.
     pub fn scan_threads(&self) -> &ScanThreads {
-        self.scans.threads()
+        &self.scans.threads
     }
 
     /// Whether `env` has open cursors on this node.
@@ -241,145 +228,12 @@ impl GroupRuntime {
         }
     }
 
-    /// Carries out a read on this node's replica; `request_id` is what it is remembered by should it be costly.
-    pub async fn read(
-        &self,
-        env: &str,
-        op: Arc<Op>,
-        level: ReadLevel,
-        deadline: Instant,
-        request_id: &str,
-    ) -> Attempt<OpReply> {
-        let late = tokio::time::Instant::from_std(deadline);
-        let cursor = match cursors::Request::of(&op) {
-            Ok(Some(_)) if !self.is_leader() => return Attempt::NotLeader(self.leader()),
-            Ok(cursor) => cursor,
-            Err(failure) => return Attempt::Done(Err(failure)),
-        };
-        let barrier = match level {
-            _ if cursor
-                .as_ref()
-                .is_some_and(|cursor| !cursor.takes_snapshot()) =>
-            {
-                None
-            }
-            ReadLevel::Stale => None,
-            _ if shared_barrier::has_passed(self.id()) => None,
-            _ if shared_barrier::backdated_to()
-                .is_some_and(|since| self.confirmations.has(env, since)) =>
-            {
-                shared_barrier::pass(self.id());
-                None
-            }
-            ReadLevel::Lease => Some(Barrier::Lease),
-            ReadLevel::Linearizable => Some(Barrier::Quorum),
-        };
-        let began = Instant::now();
-        if let Some(barrier) = barrier
-            && let Err(error) = self.group.read_barrier_by(barrier, late).await
-        {
-            return self.no_barrier(error);
-        }
-        if barrier == Some(Barrier::Quorum) {
-            shared_barrier::pass(self.id());
-            self.confirmations.add(env, began);
-        }
-        let now_ms = (self.now_ms)();
-        if let Some(request) = cursor {
-            return Attempt::Done(
-                Box::pin(self.cursors.page(env, request, now_ms, deadline)).await,
-            );
-        }
-        let cost = ReadCost::of(&op);
-        let inline = match cost {
-            ReadCost::Point => Some(
-                self.database
-                    .read(env, &op, &Budget::new(&|| false), now_ms),
-            ),
-            ReadCost::Plain => self.try_inline(env, &op, now_ms, request_id),
-            ReadCost::Unknown => None,
-        };
-        if let Some(outcome) = inline {
-            return Attempt::Done(outcome.map_err(Failure::from));
-        }
-        let scanned = Box::pin(self.scan(env, op, cost, now_ms, deadline, request_id)).await;
-        Attempt::Done(scanned.and_then(|(outcome, took)| {
-            if cost == ReadCost::Plain {
-                self.was_slow
-                    .store(took > INLINE_TIME_MAX, Ordering::Relaxed);
-            }
-            Ok(outcome?)
-        }))
-    }
-
-    /// Runs a query on this thread. Returns `None` if it takes too long for that.
-    fn try_inline(&self, env: &str, op: &Op, now_ms: i64, request_id: &str) -> Option<ReadOutcome> {
-        if self.was_slow.load(Ordering::Relaxed) {
-            return None;
-        }
-        let began = Instant::now();
-        let expired = || began.elapsed() > INLINE_TIME_MAX;
-        let budget = Budget {
-            documents_examined_max: self.documents_examined_max(op),
-            ..Budget::new(&expired)
-        };
-        let outcome = self.database.read(env, op, &budget, now_ms);
-        let took = began.elapsed();
-        if took > INLINE_TIME_MAX {
-            self.was_slow.store(true, Ordering::Relaxed);
-            if outcome.is_err() {
-                return None;
-            }
-        }
-        let ran = Ran {
-            database: &self.database,
-            env,
-            request_id,
-            at_ms: now_ms,
-            took,
-            examined: budget.examined.get(),
-        };
-        self.recorder.queries.read(&ran, op, &outcome);
-        Some(outcome)
-    }
-
-    /// Runs a query on a scan thread, and returns its outcome and duration.
-    async fn scan(
-        &self,
-        env: &str,
-        op: Arc<Op>,
-        cost: ReadCost,
-        now_ms: i64,
-        deadline: Instant,
-        request_id: &str,
-    ) -> Result<(ReadOutcome, Duration), Failure> {
-        let (database, env, spill) = (self.database.clone(), env.to_owned(), self.spill.clone());
-        let (recorder, request_id) = (self.recorder.clone(), request_id.to_owned());
-        let documents_examined_max = self.documents_examined_max(&op);
-        let scan = move |limit: &Limit<'_>| {
-            let expired = || limit.is_reached();
-            let budget = Budget {
-                documents_examined_max,
-                ..Budget::new(&expired).with_spill(&spill)
-            };
-            let began = Instant::now();
-            let outcome = database.read(&env, &op, &budget, now_ms);
-            let ran = Ran {
-                database: &database,
-                env: &env,
-                request_id: &request_id,
-                at_ms: now_ms,
-                took: began.elapsed(),
-                examined: budget.examined.get(),
-            };
-            if !limit.restarts() {
-                recorder.queries.read(&ran, &op, &outcome);
-            }
-            (outcome, ran.took)
-        };
-        match cost {
-            ReadCost::Plain => self.scans.run_plain(deadline, scan).await,
-            ReadCost::Point | ReadCost::Unknown => self.scans.run(deadline, scan).await,
+    pub(crate) fn origin(&self, env: &str, request_id: &str, requester: Requester) -> Origin {
+        Origin {
+            scans: self.scans.clone(),
+            env: env.to_owned(),
+            request_id: request_id.to_owned(),
+            requester,
         }
     }
 
@@ -395,144 +249,6 @@ impl GroupRuntime {
             }
             ReadError::Stopped => Attempt::Done(Err(stopped(self.id()))),
         }
-    }
-
-    /// Carries out a write: plans it here and proposes it, step by step. `request_id` is what it is remembered by should it be costly
-    /// to find its documents.
-    pub async fn write(&self, request: WriteRequest, request_id: &str) -> Attempt<OpReply> {
-        let session = StateSequence {
-            session: request.session.session,
-            sequence: request.session.sequence,
-        };
-        if let Some(bytes) = self.database.index_bytes(&request.env, &request.op)
-            && let Err(failure) = self.recorder.room().check_index(bytes)
-        {
-            return Attempt::Done(Err(failure));
-        }
-        let documents_examined_max = self.documents_examined_max(&request.op);
-        let plan = match WritePlan::new(&request.env, request.op, Some(session)) {
-            Ok(plan) => plan.with_documents_examined_max(documents_examined_max),
-            Err(error) => return Attempt::Done(Err(error.into())),
-        };
-        let (cheap, has_patterns) = (!plan.looks_up(), plan.has_patterns());
-        let mut searched = Duration::ZERO;
-        let mut plan = Some(plan);
-        if !cheap {
-            // The plan looks documents up here, so this replica must be as new as a read would demand.
-            let late = tokio::time::Instant::from_std(request.deadline);
-            if let Err(error) = self.group.read_barrier(late).await {
-                return self.no_barrier(error);
-            }
-        }
-        // Once a step was carried out, a later one that did nothing must not read as "nothing happened".
-        let mut has_begun = false;
-        let refused = |failure: Failure, has_begun: bool| match has_begun {
-            true if failure.code == ErrorCode::ServerTimeout || failure.retry == Retry::Safe => {
-                Attempt::Unknown(failure.message)
-            }
-            _ => Attempt::Done(Err(failure)),
-        };
-        loop {
-            let next = self.next_step(&mut plan, cheap, request.deadline, &mut searched);
-            let step = match next.await {
-                Ok(step) => step,
-                Err(failure) => {
-                    self.remember(plan.as_ref(), &request.env, request_id, searched, 0);
-                    return refused(failure, has_begun);
-                }
-            };
-            let command = match step {
-                Step::Done(reply) => {
-                    let changed = changed(&reply);
-                    self.remember(plan.as_ref(), &request.env, request_id, searched, changed);
-                    return Attempt::Done(Ok(reply));
-                }
-                Step::Propose(command) => command,
-            };
-            // Those of others find at most one of these before them in the log.
-            let turn = match has_patterns {
-                true => match turn(self.pattern_writes.clone(), request.deadline).await {
-                    Some(turn) => Some(turn),
-                    None => {
-                        let failure = too_late(self.id(), "writes with regular expressions");
-                        return refused(failure, has_begun);
-                    }
-                },
-                false => None,
-            };
-            let proposed = self.propose(command.into(), request.deadline).await;
-            drop(turn);
-            let reply = match proposed {
-                Attempt::Done(Ok(reply)) => reply,
-                Attempt::Done(Err(failure)) => return refused(failure, has_begun),
-                Attempt::NotLeader(_) if has_begun => {
-                    let reason = "the leader changed between two steps of this write";
-                    return Attempt::Unknown(reason.to_owned());
-                }
-                Attempt::NotLeader(leader) => return Attempt::NotLeader(leader),
-                Attempt::Unknown(reason) => return Attempt::Unknown(reason),
-            };
-            if let Some(Err(error)) = plan.as_mut().map(|plan| plan.feed(&reply)) {
-                let failure = Failure::from(error);
-                let is_interrupted = has_begun && failure.is_moved();
-                return refused(failure, is_interrupted);
-            }
-            has_begun = true;
-        }
-    }
-
-    /// Records a write that had to look for its documents, in case that was costly.
-    fn remember(
-        &self,
-        plan: Option<&WritePlan>,
-        env: &str,
-        request_id: &str,
-        searched: Duration,
-        changed: u64,
-    ) {
-        let Some(plan) = plan.filter(|plan| plan.looks_up()) else {
-            return;
-        };
-        let ran = Ran {
-            database: &self.database,
-            env,
-            request_id,
-            at_ms: (self.now_ms)(),
-            took: searched,
-            examined: plan.examined(),
-        };
-        self.recorder.queries.write(&ran, plan, changed);
-    }
-
-    /// The plan's next command. Finding documents may scan, which is not for the threads that serve everybody; `searched` grows by the
-    /// time that it takes.
-    async fn next_step(
-        &self,
-        plan: &mut Option<WritePlan>,
-        cheap: bool,
-        deadline: Instant,
-        searched: &mut Duration,
-    ) -> Result<Step, Failure> {
-        let now_ms = (self.now_ms)();
-        let mut moved = plan.take().ok_or(ScanError::Broken)?;
-        if cheap {
-            let step = moved
-                .next(&self.database, now_ms, &|| false)
-                .map_err(Failure::from);
-            *plan = Some(moved);
-            return step;
-        }
-        let database = self.database.clone();
-        let scan = self.scans.run(deadline, move |limit| {
-            let expired = || limit.is_reached();
-            let began = Instant::now();
-            let step = moved.next(&database, now_ms, &expired);
-            (moved, step, began.elapsed())
-        });
-        let (moved, step, took) = scan.await?;
-        *plan = Some(moved);
-        *searched += took;
-        step.map_err(Failure::from)
     }
 
     /// Opens an exactly-once session in the group.
@@ -592,20 +308,8 @@ impl GroupRuntime {
     }
 }
 
-/// Documents that a write has found.
-fn changed(reply: &OpReply) -> u64 {
-    match reply {
-        OpReply::Updated { matched, .. } => *matched,
-        OpReply::Removed { removed } => *removed,
-        _ => 0,
-    }
-}
-
 /// A place behind `semaphore`, if one is free before the deadline.
-pub(crate) async fn turn(
-    semaphore: Arc<Semaphore>,
-    deadline: Instant,
-) -> Option<OwnedSemaphorePermit> {
+async fn turn(semaphore: Arc<Semaphore>, deadline: Instant) -> Option<OwnedSemaphorePermit> {
     // None of them is ever closed, so that only time can run out.
     tokio::time::timeout_at(deadline.into(), semaphore.acquire_owned())
         .await

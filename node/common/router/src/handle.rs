@@ -9,6 +9,7 @@ use yunbase_base::transact::{Transact, TransactionCall};
 
 use crate::forward::Leader;
 use crate::forward::codec::{ForwardRequest, ForwardResponse};
+use crate::requester::Requester;
 use crate::{Contact, Router};
 
 /// A shared router.
@@ -18,7 +19,8 @@ pub struct RouterHandle(pub Arc<Router>);
 impl Execute for RouterHandle {
     fn execute(&self, call: Call) -> CallFuture {
         let router = self.0.clone();
-        Box::pin(async move { router.run(call).await })
+        let requester = Requester::of(&router, &call.caller);
+        Box::pin(requester.scope(async move { router.run(call).await }))
     }
 }
 
@@ -29,7 +31,8 @@ impl Transact for RouterHandle {
 
     fn step(&self, call: TransactionCall) -> CallFuture {
         let router = self.0.clone();
-        Box::pin(async move { router.transact(call).await })
+        let requester = Requester::of(&router, &call.caller);
+        Box::pin(requester.scope(async move { router.transact(call).await }))
     }
 }
 
@@ -65,7 +68,8 @@ impl Leader for RouterHandle {
         request: ForwardRequest,
     ) -> Pin<Box<dyn Future<Output = ForwardResponse> + Send>> {
         let router = self.0.clone();
-        Box::pin(async move { router.lead(request).await })
+        let requester = Requester::of_forwarded(&request);
+        Box::pin(requester.scope(async move { router.lead(request).await }))
     }
 }
 

@@ -25,8 +25,10 @@ mod outcome;
 mod output;
 mod rates;
 mod read_cost;
-mod scan_places;
+mod requester;
+mod scans;
 pub mod sessions;
+mod slow_requests;
 pub mod state_bridge;
 mod transaction;
 pub mod transactions;
@@ -173,6 +175,12 @@ impl Router {
 
     /// Carries out a call, wherever in the cluster that happens.
     pub(crate) async fn run(&self, call: Call) -> Result<OpReply, Failure> {
+        let followed = self.followed(&call.caller, &call.env, &call.request_id, &call.op);
+        self.follow(followed, std::pin::pin!(self.route(call)))
+            .await
+    }
+
+    async fn route(&self, call: Call) -> Result<OpReply, Failure> {
         // Checked here rather than in each handler, so that no handler can omit it.
         check_collection(&call.caller, &call.op)?;
         check_environment(&call.caller, &call.env)?;

@@ -5,8 +5,10 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 use yunbase_base::call::KeyDirectory as _;
 use yunbase_base::clock::{Clock, SystemClock, now_ms};
+use yunbase_base::cluster::drills::is_scratch_area;
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::policy::names::TRIGGERS;
+use yunbase_docdb_core::command::env_of;
 use yunbase_docdb_core::manage::Management;
 
 use futures::future::BoxFuture;
@@ -27,6 +29,9 @@ const EXPIRY_PAUSE: Duration = Duration::from_secs(1);
 const BUILD_TURN: Duration = Duration::from_millis(500);
 /// Steps of one build that are under way at once: while one is applied, the next is replicated.
 const BUILD_STEPS: usize = 2;
+/// While the cluster answers calls, each step of a build in a drill's copy earns a pause of this many times its duration.
+const DRILL_PAUSE_FACTOR: u32 = 5;
+const DRILL_PAUSE_MAX: Duration = Duration::from_secs(2);
 
 /// Runs until `stop` says so; reports a group that cannot continue through `failed`.
 pub fn run(
@@ -47,6 +52,7 @@ pub fn run_with(
 ) -> BoxFuture<'static, ()> {
     Box::pin(async move {
         let mut next_expiry = Instant::now();
+        let mut next_drill_step = Instant::now();
         let mut turn = 0_usize;
         loop {
             let expires = Instant::now() >= next_expiry;
@@ -68,7 +74,12 @@ pub fn run_with(
                 }
                 if group.is_leader() {
                     raise_level(&group, router.map.lifecycle().level()).await;
-                    builds |= build_indexes(&group, router.recorder().room()).await;
+                    let has_calls = router.recorder().cluster_has_calls();
+                    builds |= build_indexes(&group, router.recorder().room(), has_calls).await;
+                    if has_calls && Instant::now() >= next_drill_step {
+                        let pause = build_for_drill(&group, router.recorder().room()).await;
+                        next_drill_step = Instant::now() + pause;
+                    }
                     if expires {
                         expire_documents(&group, &router.map, retention.now_unix_ms(), turn).await;
                     }
@@ -100,7 +111,7 @@ fn broken(group: &GroupRuntime) -> Option<String> {
 
 /// Builds indexes for a turn; says whether there is more to do. Steps are short and stand in line with requests, so
 /// a build takes what time these leave.
-async fn build_indexes(group: &GroupRuntime, room: Room) -> bool {
+async fn build_indexes(group: &GroupRuntime, room: Room, skips_drills: bool) -> bool {
     if let Err(failure) = room.check_index(0) {
         // Until an upgrade is finalized, builds can only wait for room.
         let Some(failures) = group.database().build_failures(&failure.message, now_ms()) else {
@@ -118,10 +129,15 @@ async fn build_indexes(group: &GroupRuntime, room: Room) -> bool {
     if group.group().update_admission() != Admission::All {
         return false;
     }
+    let has_room = room.check_index(0).is_ok();
     let until = Instant::now() + BUILD_TURN;
     let lines = (0..BUILD_STEPS).map(|_| async {
         loop {
-            let pending = group.database().pending_builds(now_ms());
+            let pending = group.database().pending_builds_with(has_room, now_ms());
+            let pending = pending.map(|mut steps| {
+                steps.retain(|step| !(skips_drills && is_of_drill(step)));
+                steps
+            });
             if !propose(group, "index build", pending).await {
                 return false;
             }
@@ -131,6 +147,24 @@ async fn build_indexes(group: &GroupRuntime, room: Room) -> bool {
         }
     });
     futures::future::join_all(lines).await.contains(&true)
+}
+
+fn is_of_drill(step: &[u8]) -> bool {
+    env_of(step).is_ok_and(|env| is_scratch_area(&env))
+}
+
+/// Takes one step of one build in a drill's copy, and returns the pause before the next.
+async fn build_for_drill(group: &GroupRuntime, room: Room) -> Duration {
+    if room.check_index(0).is_err() || group.group().update_admission() != Admission::All {
+        return Duration::ZERO;
+    }
+    let pending = group.database().pending_builds(now_ms());
+    let Some(step) = pending.into_iter().flatten().find(|step| is_of_drill(step)) else {
+        return Duration::ZERO;
+    };
+    let began = Instant::now();
+    propose(group, "index build", Ok(vec![step])).await;
+    (began.elapsed() * DRILL_PAUSE_FACTOR).min(DRILL_PAUSE_MAX)
 }
 
 /// Takes one step of each time-to-live index that has expired documents.

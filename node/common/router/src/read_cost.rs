@@ -1,10 +1,12 @@
-//! Classifies reads by their syntax, to decide which may run on the threads that serve all requests.
+//! Classifies reads and the searches of writes by their syntax, to decide which may run on the threads that serve all requests.
 
 use bson::{RawBsonRef, RawDocument};
 use yunbase_docdb_core::op::Op;
 
 /// A larger query can take long to parse and plan, which no deadline interrupts.
 const PLAIN_QUERY_BYTES_MAX: usize = 1024;
+/// Each stage may copy every document.
+const PLAIN_STAGES_MAX: usize = 6;
 
 /// What is known about the cost of a read before it runs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -21,7 +23,15 @@ impl ReadCost {
     pub(crate) fn of(op: &Op) -> Self {
         let filter = match op {
             Op::Find { find, .. } if only_selects(&find.projection) => &find.filter,
-            Op::Count { filter, .. } => filter,
+            Op::Count { filter, .. } | Op::Remove { filter, .. } => filter,
+            Op::Update { update, .. } => &update.filter,
+            Op::Aggregate { pipeline, .. }
+                if op.query_bytes() <= PLAIN_QUERY_BYTES_MAX
+                    && pipeline.len() <= PLAIN_STAGES_MAX
+                    && pipeline.iter().all(|stage| is_plain_stage(stage)) =>
+            {
+                return Self::Plain;
+            }
             Op::GetAccess { .. } => return Self::Point,
             Op::Positioned(op) => return Self::of(op),
             Op::Guarded { op, guard } => {
@@ -46,6 +56,27 @@ impl ReadCost {
 
 fn is_plain(filter: &RawDocument) -> bool {
     filter.as_bytes().len() <= PLAIN_QUERY_BYTES_MAX && is_quick(filter, QUICK_DEPTH_MAX)
+}
+
+/// Whether a stage evaluates no expression, and neither joins nor multiplies documents.
+fn is_plain_stage(stage: &RawDocument) -> bool {
+    let is_operand =
+        |value: RawBsonRef<'_>| !matches!(value, RawBsonRef::Document(_) | RawBsonRef::Array(_));
+    let is_sum = |accumulator: &RawDocument| {
+        (accumulator.iter().flatten())
+            .all(|(name, value)| matches!(name.as_str(), "$sum" | "$avg") && is_operand(value))
+    };
+    stage
+        .iter()
+        .flatten()
+        .all(|(name, value)| match (name.as_str(), value.as_document()) {
+            ("$sort" | "$skip" | "$limit" | "$count", _) => true,
+            ("$match", Some(filter)) => is_plain(filter),
+            ("$project", Some(projection)) => only_selects(projection),
+            ("$group", Some(fields)) => (fields.iter().flatten())
+                .all(|(_, value)| is_operand(value) || value.as_document().is_some_and(is_sum)),
+            _ => false,
+        })
 }
 
 /// Whether a projection has no operator or expression.
@@ -147,6 +178,25 @@ mod tests {
                 find,
             };
             assert_eq!(ReadCost::of(&op), expected, "{op:?}");
+        }
+    }
+
+    #[test]
+    fn only_simple_stages_are_plain() {
+        for (stage, expected) in [
+            (rawdoc! { "$match": { "a": 1 } }, true),
+            (
+                rawdoc! { "$group": { "_id": "$a", "n": { "$sum": 1 } } },
+                true,
+            ),
+            (
+                rawdoc! { "$group": { "_id": 1, "n": { "$sum": { "$range": [0, 9] } } } },
+                false,
+            ),
+            (rawdoc! { "$match": { "a": { "$regex": "a" } } }, false),
+            (rawdoc! { "$unwind": "$a" }, false),
+        ] {
+            assert_eq!(is_plain_stage(&stage), expected, "{stage:?}");
         }
     }
 

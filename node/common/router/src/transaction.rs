@@ -40,6 +40,15 @@ impl Router {
 
     /// Carries out one step of a transaction, on the node where it lives.
     pub async fn transact(&self, call: TransactionCall) -> Result<OpReply, Failure> {
+        let followed = match &call.step {
+            Step::Run(op) => self.followed(&call.caller, &call.env, &call.request_id, op),
+            Step::Commit | Step::Abort => None,
+        };
+        self.follow(followed, std::pin::pin!(self.route_step(call)))
+            .await
+    }
+
+    async fn route_step(&self, call: TransactionCall) -> Result<OpReply, Failure> {
         let node = Registry::node_of(&call.id)?;
         if node == self.node_id {
             return self.transact_here(call).await;
@@ -60,7 +69,7 @@ impl Router {
                     step: call.step,
                 },
             },
-            key_id: None,
+            key_id: crate::requester::current().forwarded(),
             session: None,
             remaining_ms: u64::try_from(left.as_millis()).unwrap_or(u64::MAX),
             request_id: call.request_id,

@@ -2,6 +2,8 @@
 //!
 //! Without a replica the node polls the leader, for as long as a watch is open.
 
+mod first_result;
+
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -11,17 +13,20 @@ use tokio::runtime::Handle;
 use tokio::sync::watch;
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::error_code::ErrorCode;
+use yunbase_base::scan_threads::ScanError;
 use yunbase_consensus::GroupId;
-use yunbase_docdb_core::Position;
 use yunbase_docdb_core::change_log::{Changes, ChangesError};
 use yunbase_docdb_core::kv::StorageError;
-use yunbase_docdb_core::op::FindOp;
+use yunbase_docdb_core::op::{FindOp, Op};
+use yunbase_docdb_core::{Examined, Position, advice};
+use yunbase_insight::queries::cause_of_read;
 use yunbase_realtime::limits::Limits;
 use yunbase_realtime::query::WatchQuery;
-use yunbase_realtime::source::{ChangeSource, Sources, find_in};
+use yunbase_realtime::source::{ChangeSource, Deliver, Scanner, Sources, find_until};
 
 use crate::forward::codec::{ForwardBody, ForwardResponse};
 use crate::group_runtime::GroupRuntime;
+use crate::requester::{self, Requester};
 use crate::{Router, RouterHandle};
 
 /// In a forwarded request for changes.
@@ -79,17 +84,41 @@ impl ChangeSource for Replica {
         limits: &Limits,
         deadline: Instant,
     ) -> Result<(Vec<RawDocumentBuf>, Position), Failure> {
-        let (env, collection) = (&query.env, &query.collection);
-        let database = self.group.database();
-        find_in(
-            database,
-            env,
-            collection,
+        let (env, collection) = (&query.env, query.collection.clone());
+        let (database, op) = (self.group.database(), Op::Find { collection, find });
+        let (expired, examined) = (|| Instant::now() >= deadline, &mut Examined::default());
+        let (found, findings) = advice::observe(|| {
+            find_until(database, env, &op, query.now_ms, limits, &expired, examined)
+        });
+        let origin = self.group.origin(env, "", Requester::of_watch(query));
+        origin.report(&findings, || cause_of_read(&op));
+        found
+    }
+
+    fn scanner(&self) -> Option<&dyn Scanner> {
+        Some(self)
+    }
+}
+
+impl Scanner for Replica {
+    fn scan(
+        &self,
+        query: &WatchQuery,
+        find: FindOp,
+        limits: Arc<Limits>,
+        deadline: Instant,
+        deliver: Deliver,
+    ) -> BoxFuture<'static, Result<(), Failure>> {
+        let origin = self
+            .group
+            .origin(&query.env, "", Requester::of_watch(query));
+        let op = Op::Find {
+            collection: query.collection.clone(),
             find,
-            query.now_ms,
-            limits,
-            deadline,
-        )
+        };
+        let search =
+            first_result::search(origin, op, query.now_ms, limits, deadline, Some(deliver));
+        Box::pin(async { search.await.map(drop) })
     }
 }
 
@@ -218,6 +247,7 @@ impl ChangeSource for Remote {
         let asked = self
             .router
             .ask_leader(self.group, &query.env, body, deadline);
+        let asked = Requester::of_watch(query).scope(asked);
         match self.runtime.block_on(asked)? {
             ForwardResponse::Watched {
                 documents,
@@ -242,34 +272,38 @@ pub(crate) async fn serve(
     if let Err(failure) = group.caught_up(deadline).await {
         return failure.into();
     }
+    if let ForwardBody::Watch {
+        collection,
+        find,
+        now_ms,
+    } = body
+    {
+        let (origin, op) = (
+            group.origin(&env, "", requester::current()),
+            Op::Find { collection, find },
+        );
+        return match first_result::search(origin, op, now_ms, Arc::default(), deadline, None).await
+        {
+            Ok(Some((documents, position))) => ForwardResponse::Watched {
+                documents,
+                position,
+            },
+            Ok(None) => Failure::from(ScanError::Broken).into(),
+            Err(failure) => failure.into(),
+        };
+    }
     let (group, threads) = (group.clone(), group.scan_threads());
-    let read = threads
-        .run(move || read(&group, &env, body, deadline))
-        .await;
+    let read = threads.run(move || read_changes(&group, &env, &body)).await;
     read.unwrap_or_else(|error| Failure::from(error).into())
 }
 
-fn read(group: &GroupRuntime, env: &str, body: ForwardBody, deadline: Instant) -> ForwardResponse {
+fn read_changes(group: &GroupRuntime, env: &str, body: &ForwardBody) -> ForwardResponse {
     let database = group.database();
     let changes = |after, count_max, bytes_max| match env {
         ALL_ENVIRONMENTS => database.changes(after, count_max, bytes_max),
         env => database.changes_of(env, after, count_max, bytes_max),
     };
-    match body {
-        ForwardBody::Watch {
-            collection,
-            find,
-            now_ms,
-        } => {
-            let limits = Limits::default();
-            match find_in(database, env, &collection, find, now_ms, &limits, deadline) {
-                Ok((documents, position)) => ForwardResponse::Watched {
-                    documents,
-                    position,
-                },
-                Err(failure) => failure.into(),
-            }
-        }
+    match *body {
         ForwardBody::Changes {
             after,
             count_max,

@@ -12,7 +12,7 @@ use yunbase_base::call::{Failure, Retry};
 use yunbase_base::error_code::ErrorCode;
 use yunbase_docdb_core::change_log::{Changes, ChangesError};
 use yunbase_docdb_core::op::{FindOp, Op, OpReply};
-use yunbase_docdb_core::{Budget, Database, Position};
+use yunbase_docdb_core::{Budget, Database, Examined, Position};
 
 use crate::limits::Limits;
 use crate::query::WatchQuery;
@@ -55,6 +55,34 @@ pub trait ChangeSource: Send + Sync + 'static {
         limits: &Limits,
         deadline: Instant,
     ) -> Result<(Vec<RawDocumentBuf>, Position), Failure>;
+
+    /// What reads first results in place of [`Self::find`], if the source schedules its own queries.
+    #[doc(hidden)]
+    fn scanner(&self) -> Option<&dyn Scanner> {
+        None
+    }
+}
+
+/// Documents, and the position whose changes they reflect.
+#[doc(hidden)]
+pub type Found = (Vec<RawDocumentBuf>, Position);
+
+/// Takes a result on the thread that has read it.
+#[doc(hidden)]
+pub type Deliver = Box<dyn FnOnce(Found) + Send>;
+
+/// Schedules the queries of watches among the other queries of a replica.
+#[doc(hidden)]
+pub trait Scanner: Sync {
+    /// Like [`ChangeSource::find`]. If it succeeds, it has called `deliver`.
+    fn scan(
+        &self,
+        query: &WatchQuery,
+        find: FindOp,
+        limits: Arc<Limits>,
+        deadline: Instant,
+        deliver: Deliver,
+    ) -> BoxFuture<'static, Result<(), Failure>>;
 }
 
 /// Finds the source of an environment.
@@ -83,18 +111,37 @@ pub fn find_in(
     deadline: Instant,
 ) -> Result<(Vec<RawDocumentBuf>, Position), Failure> {
     let expired = || Instant::now() >= deadline;
-    let budget = Budget {
-        result_documents_max: find.limit.unwrap_or(0),
-        // Twice what is allowed: a result that was cut there is larger than what is allowed.
-        result_bytes_max: limits.result_bytes_max * 2,
-        memory_bytes_max: Budget::new(&expired).memory_bytes_max,
-        ..Budget::new(&expired)
-    };
     let op = Op::Find {
         collection: collection.to_owned(),
         find,
     };
-    let (reply, position) = database.read_with_position(env, &op, &budget, now_ms)?;
+    let examined = &mut Examined::default();
+    find_until(database, env, &op, now_ms, limits, &expired, examined)
+}
+
+/// Like [`find_in`], for the find `op`. Sets `examined` even if it fails.
+#[doc(hidden)]
+pub fn find_until(
+    database: &Database,
+    env: &str,
+    op: &Op,
+    now_ms: i64,
+    limits: &Limits,
+    expired: &dyn Fn() -> bool,
+    examined: &mut Examined,
+) -> Result<Found, Failure> {
+    let budget = Budget {
+        result_documents_max: match op {
+            Op::Find { find, .. } => find.limit.unwrap_or(0),
+            _ => 0,
+        },
+        // Twice what is allowed: a result that was cut there is larger than what is allowed.
+        result_bytes_max: limits.result_bytes_max * 2,
+        ..Budget::new(expired)
+    };
+    let read = database.read_with_position(env, op, &budget, now_ms);
+    *examined = budget.examined.get();
+    let (reply, position) = read?;
     let OpReply::Found { documents, .. } = reply else {
         return Err(Failure::new(
             ErrorCode::SysErr,

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::{Duration, Instant};
 
-use bson::RawDocumentBuf;
+use bson::{RawDocument, RawDocumentBuf};
 use tokio::sync::oneshot;
 use yunbase_base::call::Failure;
 use yunbase_base::scan_threads::ScanThreads;
@@ -13,10 +13,12 @@ use yunbase_base::spill::SpillFolder;
 use yunbase_docdb_core::limits::READ_RESULT_DOCUMENTS_MAX;
 use yunbase_docdb_core::op::{Op, OpReply};
 use yunbase_docdb_core::reader::Reader;
-use yunbase_docdb_core::{Budget, Database};
+use yunbase_docdb_core::{Budget, Database, advice};
+use yunbase_insight::queries::cause_of_read;
 
 use super::request::{Id, Request};
 use super::{IDLE_TIMEOUT, Open, lost, offset};
+use crate::scans::Origin;
 
 /// A page ends before the document that would exceed this size.
 const PAGE_BYTES_MAX: usize = 4 << 20;
@@ -26,6 +28,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 type Reply = Result<OpReply, Failure>;
 
 pub(super) struct Ask {
+    pub(super) origin: Origin,
     pub(super) request: Request,
     pub(super) reply: oneshot::Sender<Reply>,
 }
@@ -97,12 +100,13 @@ impl Session<'_> {
             return true;
         };
         let (snapshot, query) = (ask.request.snapshot, ask.request.query);
+        let origin = ask.origin.clone();
         self.pending = Some(ask);
         let (mut page, mut number) = (Vec::<RawDocumentBuf>::new(), 0);
         let (mut bytes, mut position, mut is_wanted) = (0, Vec::new(), true);
         let worker = self.worker;
         let mut delivered = 0;
-        let outcome = reader.stream(&worker.key.0, &op, &mut |after, document| {
+        let mut add = |after: &[u8], document: &RawDocument| {
             bytes += document.as_bytes().len();
             let is_full = page.len() as u64 >= READ_RESULT_DOCUMENTS_MAX || bytes > PAGE_BYTES_MAX;
             if is_full && !page.is_empty() {
@@ -120,7 +124,9 @@ impl Session<'_> {
             page.push(document.to_owned());
             after.clone_into(&mut position);
             Ok(is_wanted)
-        });
+        };
+        let (outcome, findings) = advice::observe(|| reader.stream(&worker.key.0, &op, &mut add));
+        origin.report(&findings, || cause_of_read(&op));
         let last = outcome.map_err(Failure::from).map(|()| OpReply::Found {
             documents: page,
             next: Vec::new(),

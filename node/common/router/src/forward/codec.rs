@@ -27,7 +27,7 @@ pub struct ForwardRequest {
     pub group: u32,
     /// What to do there.
     pub body: ForwardBody,
-    /// The public half of the caller's key; `None` for the cluster itself.
+    /// Names the end user that the request runs for, if any. It grants nothing.
     pub key_id: Option<String>,
     /// Exactly-once name; always present for calls that change something.
     pub session: Option<(u64, u64)>,
@@ -48,7 +48,7 @@ pub enum ForwardBody {
     Read {
         /// A read operation.
         op: Op,
-        /// 0 linearizable, 1 lease, 2 stale.
+        /// 0 linearizable, 1 lease, 2 stale; 254 and 255 ask about the scan of another request.
         level: u8,
     },
     /// A step of a transaction that lives on the node that this is sent to, whatever it leads.

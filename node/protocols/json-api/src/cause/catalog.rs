@@ -81,6 +81,7 @@ pub(super) const TEMPLATES: &[(&str, &str)] = &[
     ("function_not_loaded", "the function cannot be loaded: {cause}"),
     ("function_package_missing", "it needs the package {package}, which is not in its node_modules: {advice}"),
     ("function_timeout", "the function did not finish within its time limit of {limit}; raise its timeout or reduce its run time"),
+    ("function_slow_query", "the function did not finish within its time limit of {limit} because of a slow database query; its log names the remedy"),
     ("function_memory", "the function exceeded its memory limit of {limit} MiB; raise the limit or reduce its memory use"),
     ("function_event_size", "the event is {size} bytes, which exceeds the limit of {limit}"),
     ("functions_limit", "an environment can have at most {limit} functions"),

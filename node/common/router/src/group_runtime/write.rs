@@ -1,0 +1,211 @@
+//! Writes: the leader plans them and proposes them as one or more commands. The state machine detects duplicate commands.
+
+use std::time::Instant;
+
+use yunbase_base::call::{Failure, Retry};
+use yunbase_base::error_code::ErrorCode;
+use yunbase_docdb_core::advice::Finding;
+use yunbase_docdb_core::command::SessionSequence;
+use yunbase_docdb_core::op::OpReply;
+use yunbase_docdb_core::{Database, Examined, Step, WritePlan};
+use yunbase_insight::Ran;
+use yunbase_insight::queries::{CostlyQueries, cause_of_write};
+
+use super::{Attempt, GroupRuntime, WriteRequest, too_late, turn};
+use crate::read_cost::ReadCost;
+use crate::requester;
+use crate::scans::{Job, Profile, Search};
+
+impl GroupRuntime {
+    /// Carries out a write: plans it here and proposes it, step by step. `request_id` is what it is remembered by should it be costly
+    /// to find its documents.
+    pub async fn write(&self, request: WriteRequest, request_id: &str) -> Attempt<OpReply> {
+        let WriteRequest {
+            env,
+            op,
+            session,
+            deadline,
+        } = request;
+        let session = SessionSequence {
+            session: session.session,
+            sequence: session.sequence,
+        };
+        if let Some(bytes) = self.database.index_bytes(&env, &op)
+            && let Err(failure) = self.recorder.room().check_index(bytes)
+        {
+            return Attempt::Done(Err(failure));
+        }
+        let documents_examined_max = self.documents_examined_max(&op);
+        let profile = Profile::of(&env, &op, ReadCost::of(&op));
+        let plan = match WritePlan::new(&env, op, Some(session)) {
+            Ok(plan) => Box::new(plan.with_documents_examined_max(documents_examined_max)),
+            Err(error) => return Attempt::Done(Err(error.into())),
+        };
+        let has_patterns = plan.has_patterns();
+        let planner = if plan.looks_up() {
+            // The plan looks documents up here, so this replica must be as new as a read would demand.
+            if let Err(error) = self.group.read_barrier(deadline.into()).await {
+                return self.no_barrier(error);
+            }
+            let lookup = Lookup {
+                plan,
+                now_ms: self.now_ms,
+                has_tried: false,
+                repeated: Examined::default(),
+                failed_from: None,
+                changed: 0,
+            };
+            let origin = self.origin(&env, request_id, requester::current());
+            let profile = if has_patterns {
+                profile.with_patterns()
+            } else {
+                profile
+            };
+            Planner::Searching(Search::new(lookup, origin, profile, deadline))
+        } else {
+            Planner::Direct(plan)
+        };
+        self.take_steps(planner, has_patterns, deadline).await
+    }
+
+    async fn take_steps(
+        &self,
+        mut planner: Planner,
+        has_patterns: bool,
+        deadline: Instant,
+    ) -> Attempt<OpReply> {
+        // Once a step was carried out, a later one that did nothing must not read as "nothing happened".
+        let mut has_begun = false;
+        let refused = |failure: Failure, has_begun: bool| match has_begun {
+            true if failure.code == ErrorCode::ServerTimeout || failure.retry == Retry::Safe => {
+                Attempt::Unknown(failure.message)
+            }
+            _ => Attempt::Done(Err(failure)),
+        };
+        loop {
+            let step = match &mut planner {
+                Planner::Direct(plan) => {
+                    (plan.next(&self.database, (self.now_ms)(), &|| false)).map_err(Failure::from)
+                }
+                // A write that has been applied must not wait for a place, nor fail for lack of one.
+                Planner::Searching(search) if search.with_job(|lookup| lookup.plan.is_done()) => {
+                    search.with_job(|lookup| lookup.next(&self.database, &|| false))
+                }
+                Planner::Searching(search) => search.run().await,
+            };
+            let command = match step {
+                Ok(Step::Propose(command)) => command,
+                Ok(Step::Done(reply)) => return Attempt::Done(Ok(reply)),
+                Err(failure) => return refused(failure, has_begun),
+            };
+            // Those of others find at most one of these before them in the log.
+            let turn = match has_patterns {
+                true => match turn(self.pattern_writes.clone(), deadline).await {
+                    Some(turn) => Some(turn),
+                    None => {
+                        let failure = too_late(self.id(), "writes with regular expressions");
+                        return refused(failure, has_begun);
+                    }
+                },
+                false => None,
+            };
+            let proposed = self.propose(command.into(), deadline).await;
+            drop(turn);
+            let reply = match proposed {
+                Attempt::Done(Ok(reply)) => reply,
+                Attempt::Done(Err(failure)) => return refused(failure, has_begun),
+                Attempt::NotLeader(_) if has_begun => {
+                    let reason = "the leader changed between two steps of this write";
+                    return Attempt::Unknown(reason.to_owned());
+                }
+                Attempt::NotLeader(leader) => return Attempt::NotLeader(leader),
+                Attempt::Unknown(reason) => return Attempt::Unknown(reason),
+            };
+            let fed = match &mut planner {
+                Planner::Direct(plan) => plan.feed(&reply),
+                Planner::Searching(search) => search.with_job(|lookup| lookup.plan.feed(&reply)),
+            };
+            if let Err(error) = fed {
+                let failure = Failure::from(error);
+                let is_interrupted = has_begun && failure.is_moved();
+                return refused(failure, is_interrupted);
+            }
+            has_begun = true;
+        }
+    }
+}
+
+enum Planner {
+    Direct(Box<WritePlan>),
+    Searching(Search<Lookup>),
+}
+
+/// A write that has to find its documents.
+struct Lookup {
+    plan: Box<WritePlan>,
+    now_ms: fn() -> i64,
+    /// Only its first attempt shows whether it resumes a write that is half done.
+    has_tried: bool,
+    /// What was examined by attempts that others have replaced.
+    repeated: Examined,
+    /// What had been examined before the last attempt, if that failed.
+    failed_from: Option<Examined>,
+    changed: u64,
+}
+
+impl Lookup {
+    fn next(&mut self, database: &Database, expired: &dyn Fn() -> bool) -> Result<Step, Failure> {
+        let step = self.plan.next(database, (self.now_ms)(), expired)?;
+        if let Step::Done(
+            OpReply::Updated { matched: count, .. } | OpReply::Removed { removed: count },
+        ) = &step
+        {
+            self.changed = *count;
+        }
+        Ok(step)
+    }
+}
+
+impl Job for Lookup {
+    type Output = Step;
+
+    fn attempt(
+        &mut self,
+        database: &Database,
+        _env: &str,
+        expired: &dyn Fn() -> bool,
+    ) -> Result<Step, Failure> {
+        let before = self.plan.examined();
+        if let Some(from) = self.failed_from {
+            self.repeated.keys += before.keys - from.keys;
+            self.repeated.documents += before.documents - from.documents;
+        }
+        let step = self.next(database, expired);
+        (self.has_tried, self.failed_from) = (true, step.is_err().then_some(before));
+        step
+    }
+
+    fn collection(&self) -> Option<&str> {
+        Some(self.plan.search()?.collection)
+    }
+
+    fn cause(&self) -> String {
+        cause_of_write(&self.plan)
+    }
+
+    fn may_stop(&self) -> bool {
+        // A commit has no search, and is never stopped.
+        self.has_tried && self.plan.search().is_some() && !self.plan.has_matched()
+    }
+
+    fn examined(&self) -> Examined {
+        let mut examined = self.plan.examined();
+        examined.keys -= self.repeated.keys;
+        examined.documents -= self.repeated.documents;
+        examined
+    }
+
+    fn record(&self, queries: &CostlyQueries, ran: &Ran<'_>, findings: &[Finding]) {
+        queries.write_advised(ran, &self.plan, self.changed, findings);
+    }
+}

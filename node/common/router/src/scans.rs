@@ -1,0 +1,80 @@
+//! Schedules the queries and write searches of a group, so that a short one never waits for a long one.
+//!
+//! A search rises through three tiers as it uses CPU time (`search`). Each tier has its own places (`places`), and only the last runs
+//! at idle priority. The group remembers which forms of query were long (`forms`), so that a flood of them costs little in the other
+//! tiers. `work` runs the attempts and reports their waste, and `hint` puts the advisor's findings into words.
+
+mod forms;
+mod hint;
+mod places;
+mod search;
+#[cfg(test)]
+mod tests;
+mod work;
+
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+use std::time::Duration;
+
+use yunbase_base::scan_threads::ScanThreads;
+use yunbase_consensus::GroupId;
+use yunbase_docdb_core::Database;
+use yunbase_insight::Recorder;
+
+use self::forms::Forms;
+use self::places::Places;
+pub(crate) use self::search::{Profile, Search};
+pub(crate) use self::work::{Job, Origin};
+
+/// How long a search may run on a request thread. Handing a shorter one to another thread costs more than the search.
+const INLINE_TIME_MAX: Duration = Duration::from_micros(500);
+/// CPU time in the first tier: enough for an indexed query, and for the advisor to see what a scan lacks.
+const BRIEF_CPU_MAX: Duration = Duration::from_millis(2);
+/// CPU time at normal priority.
+const MEDIUM_CPU_MAX: Duration = Duration::from_millis(50);
+
+/// These take little memory, and mostly wait for the disk.
+const BRIEF_PLACES: usize = 8;
+/// Each may take the memory of a sort or an aggregation.
+const COSTLY_PLACES: usize = 4;
+
+/// The scans of one group.
+pub(crate) struct Scans {
+    group: GroupId,
+    database: Arc<Database>,
+    recorder: Arc<Recorder>,
+    pub(crate) threads: ScanThreads,
+    forms: Forms,
+    brief: Arc<Places>,
+    /// The first tier for searches that may be slow to notice their limit.
+    brief_unknown: Arc<Places>,
+    medium: Arc<Places>,
+    long: Arc<Places>,
+    /// The last plain search took longer than [`INLINE_TIME_MAX`], so the next one goes to a scan thread. While searches wait for
+    /// the disk, they thus stay off the request threads.
+    was_slow: AtomicBool,
+}
+
+impl Scans {
+    pub(crate) fn new(
+        group: GroupId,
+        database: Arc<Database>,
+        recorder: Arc<Recorder>,
+        threads: ScanThreads,
+    ) -> Arc<Self> {
+        let cores = std::thread::available_parallelism().map_or(1, usize::from);
+        let per_core = cores.clamp(2, COSTLY_PLACES);
+        Arc::new(Self {
+            group,
+            database,
+            recorder,
+            threads,
+            forms: Forms::default(),
+            brief: Places::new(BRIEF_PLACES),
+            brief_unknown: Places::new(per_core),
+            medium: Places::new(per_core),
+            long: Places::new(COSTLY_PLACES),
+            was_slow: false.into(),
+        })
+    }
+}

@@ -1,0 +1,230 @@
+//! Ties a request to its scans, also if they run on another node: they stop with its function, and explain its failure.
+//!
+//! A node asks the leader about a forwarded request with a read at a special level. A leader of an earlier release answers it as a
+//! read of a collection that does not exist.
+
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use bson::rawdoc;
+use yunbase_base::call::{Caller, Failure};
+use yunbase_base::error_code::ErrorCode;
+use yunbase_base::functions::keys::FunctionKeys;
+use yunbase_consensus::GroupId;
+use yunbase_docdb_core::op::{Op, OpReply};
+use yunbase_insight::Recorder;
+use yunbase_insight::traces::scans::{CallId, Hint, Waiter};
+
+use crate::Router;
+use crate::attempts::ATTEMPT_TIMEOUT;
+use crate::forward::codec::{ForwardBody, ForwardRequest, ForwardResponse};
+
+/// The level of a read that asks for the hint of a request, and of one that also stops its scan.
+const LEVEL_ASK: u8 = 254;
+const LEVEL_STOP: u8 = 255;
+/// How often the leader is asked, and how long it may take: less than the grace after the deadline of a request.
+const ASK_INTERVAL: Duration = Duration::from_millis(200);
+/// How the database's errors begin their general advice.
+const GENERAL_ADVICE: &str = "; add an index";
+
+tokio::task_local! {
+    static CALL: Option<CallId>;
+}
+
+/// The function call that has made the current request.
+pub(crate) fn current_call(recorder: &Recorder) -> Option<Arc<Waiter>> {
+    recorder.traces.waiters.call(CALL.try_with(|id| *id).ok()??)
+}
+
+/// Whether a scan may have caused `failure`.
+pub(crate) fn may_be_scan(failure: &Failure) -> bool {
+    failure.code == ErrorCode::ServerTimeout
+        || (failure.code == ErrorCode::ExceedRequestLimit
+            && failure.message.contains(GENERAL_ADVICE))
+}
+
+/// A client's request that may scan.
+pub(crate) struct Followed {
+    env: String,
+    request_id: String,
+    call: Option<CallId>,
+    /// A function may return an error to its user, so only other administrators get the advice in theirs.
+    is_owner: bool,
+}
+
+impl Router {
+    pub(crate) fn followed(
+        &self,
+        caller: &Caller,
+        env: &str,
+        request_id: &str,
+        op: &Op,
+    ) -> Option<Followed> {
+        let searches = matches!(
+            op,
+            Op::Find { .. }
+                | Op::Count { .. }
+                | Op::Aggregate { .. }
+                | Op::Update { .. }
+                | Op::Remove { .. }
+        );
+        let (call, is_owner) = match caller {
+            _ if !searches => return None,
+            Caller::System => return None,
+            Caller::User(_) => (None, false),
+            Caller::Administrator { key_id } if FunctionKeys::is_id(key_id) => {
+                (Some(self.recorder.traces.waiters.call_id(key_id)), false)
+            }
+            Caller::Administrator { .. } => (None, true),
+        };
+        Some(Followed {
+            env: env.to_owned(),
+            request_id: request_id.to_owned(),
+            call,
+            is_owner,
+        })
+    }
+
+    /// Runs a request, and explains a failure that its scan has caused.
+    pub(crate) async fn follow(
+        &self,
+        followed: Option<Followed>,
+        request: impl Future<Output = Result<OpReply, Failure>> + Unpin,
+    ) -> Result<OpReply, Failure> {
+        let Some(followed) = followed else {
+            return request.await;
+        };
+        let mut outcome = CALL.scope(followed.call, request).await;
+        if let Err(failure) = &mut outcome
+            && may_be_scan(failure)
+        {
+            Box::pin(self.explain(&followed, failure)).await;
+        }
+        outcome
+    }
+
+    async fn explain(&self, followed: &Followed, failure: &mut Failure) {
+        let (
+            Followed {
+                env, request_id, ..
+            },
+            waiters,
+        ) = (followed, &self.recorder.traces.waiters);
+        let mut hint = waiters
+            .request(env, request_id)
+            .and_then(|request| request.hint());
+        if hint.is_none()
+            && let Ok(group) = self.group_of(env)
+        {
+            hint = self.ask_about(group, env, request_id, LEVEL_ASK).await;
+        }
+        let Some(Hint { text, .. }) = hint else {
+            return;
+        };
+        let full = match failure.message.split_once(GENERAL_ADVICE) {
+            Some((limit, _)) => format!("{limit}; it {text}"),
+            None => format!("{}; the query {text}", failure.message),
+        };
+        match followed.is_owner {
+            true => failure.message = full,
+            false => waiters
+                .open_request(env, request_id)
+                .trace_as(&failure.message, &full),
+        }
+    }
+
+    async fn ask_about(
+        &self,
+        group: GroupId,
+        env: &str,
+        request_id: &str,
+        level: u8,
+    ) -> Option<Hint> {
+        if self.leading(group).is_some() {
+            return None;
+        }
+        let op = Op::GetAccess {
+            collection: String::new(),
+        };
+        let mut request = self.request(
+            group,
+            env,
+            ForwardBody::Read { op, level },
+            None,
+            request_id,
+        );
+        // With a longer deadline of its own, a slow answer does not make this node forget who leads.
+        let asked = self.forward_to_leader::<()>(&mut request, Instant::now() + ATTEMPT_TIMEOUT);
+        let Ok(Ok(ForwardResponse::Replied(OpReply::Described { documents }))) =
+            tokio::time::timeout(ASK_INTERVAL, asked).await
+        else {
+            return None;
+        };
+        let hint = documents.first()?;
+        Some(Hint {
+            documents: hint.get_i64("documents").ok()?.unsigned_abs(),
+            text: hint.get_str("text").ok()?.into(),
+        })
+    }
+
+    /// The leader's answer, if `request` is from [`Self::ask_about`].
+    pub(crate) fn tell_about(&self, request: &ForwardRequest) -> Option<ForwardResponse> {
+        let ForwardBody::Read {
+            level: level @ (LEVEL_ASK | LEVEL_STOP),
+            ..
+        } = request.body
+        else {
+            return None;
+        };
+        let waiter = (self.recorder.traces.waiters).request(&request.env, &request.request_id);
+        if let Some(waiter) = &waiter
+            && level == LEVEL_STOP
+        {
+            waiter.stop();
+        }
+        let hint = waiter.and_then(|waiter| waiter.hint());
+        let hint = hint
+            .map(|hint| rawdoc! { "documents": hint.documents.cast_signed(), "text": &*hint.text });
+        Some(ForwardResponse::Replied(OpReply::Described {
+            documents: hint.into_iter().collect(),
+        }))
+    }
+
+    /// Waits for a forwarded attempt. While that of a function is slow, its call gets the hint, and the leader hears of the call's end.
+    pub(crate) async fn follow_forwarded<T>(
+        &self,
+        group: GroupId,
+        env: &str,
+        request_id: &str,
+        attempt: impl Future<Output = T>,
+    ) -> T {
+        let mut attempt = pin!(attempt);
+        let Some(call) = current_call(&self.recorder) else {
+            return attempt.await;
+        };
+        if let Ok(outcome) = tokio::time::timeout(ASK_INTERVAL, &mut attempt).await {
+            return outcome;
+        }
+        let (router, env, request_id) = (self.this.clone(), env.to_owned(), request_id.to_owned());
+        let relay = async move {
+            let mut waiting = None;
+            while let Some(router) = router.upgrade() {
+                let level = call.ended_at().map_or(LEVEL_ASK, |_| LEVEL_STOP);
+                if let Some(hint) = router.ask_about(group, &env, &request_id, level).await {
+                    waiting
+                        .get_or_insert_with(|| call.clone().wait())
+                        .0
+                        .advise(&hint);
+                }
+                drop(router);
+                tokio::time::sleep(ASK_INTERVAL).await;
+            }
+        };
+        // It outlives a request that is dropped with the process of its function.
+        let relay = tokio::spawn(tokio::time::timeout(ATTEMPT_TIMEOUT, relay));
+        let outcome = attempt.await;
+        relay.abort();
+        outcome
+    }
+}
