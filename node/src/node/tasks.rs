@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 use yunbase_backup_service::{OwnNode, Scheduler};
+use yunbase_cluster::automatic_indexes::Indexer;
 use yunbase_cluster::balancer::Balancer;
 use yunbase_cluster::deletions::purge::Purger;
 use yunbase_cluster::divergence::Checker;
@@ -24,7 +25,7 @@ use yunbase_cluster::standing::{self};
 use yunbase_cluster::{encryption, join, monitor, reconcile, removal};
 use yunbase_faas::NodeFunctions;
 use yunbase_files::blobs::server::ChunkService;
-use yunbase_insight::PeerInsight;
+use yunbase_insight::{InsightPeers, PeerInsight};
 use yunbase_jobs::every;
 use yunbase_net::lanes;
 use yunbase_router::forward::ForwardServer;
@@ -264,6 +265,20 @@ fn start_upkeep(jobs: &Spawner) {
     jobs.spawn("database-maintenance", |node, services, stop| {
         let retention = services.retention.clone();
         maintenance::run_with(node.router.clone(), retention, node.jobs.failure(), stop)
+    });
+    jobs.spawn("automatic-indexes", |node, services, stop| {
+        let indexer = Indexer {
+            router: node.router.clone(),
+            documents: services.documents.clone(),
+            map: node.map.clone(),
+            peers: InsightPeers::new(
+                node.identity.node_id,
+                node.map.clone(),
+                node.endpoints.clone(),
+            ),
+            clock: services.retention.clone(),
+        };
+        indexer.run(stop)
     });
     jobs.spawn("change-logs", |node, services, stop| {
         change_logs::run(node.router.clone(), services.backups.clone(), stop)

@@ -25,6 +25,12 @@ pub mod kind {
     pub(crate) const DEPLOY: &str = "deploy";
     /// A node has started.
     pub const STARTED: &str = "started";
+    /// The build of an automatic index has begun.
+    #[doc(hidden)]
+    pub const INDEX_CREATED: &str = "index_created";
+    /// An automatic index was removed.
+    #[doc(hidden)]
+    pub const INDEX_RETIRED: &str = "index_retired";
 }
 
 /// The last events that a node has noticed, oldest first.
@@ -64,6 +70,11 @@ pub fn together(mut events: Vec<ClusterEvent>, since_ms: i64, limit: usize) -> V
         // Every node of a group sees its elections, and every node sees who leaves.
         kind::ELECTION => seen.insert((event.group, event.detail.clone())),
         kind::NODE_LEFT => seen.insert((None, event.about.to_string())),
+        // Several nodes may ask for one index. All report its replicated creation time.
+        kind::INDEX_CREATED => seen.insert((
+            None,
+            format!("{}/{}/{}", event.env, event.detail, event.at_ms),
+        )),
         // The next leader detects it again.
         kind::NODE_UNREACHABLE => unreachable.insert(event.about),
         // The node that led when another became unreachable may no longer lead when it returns. In that case only the

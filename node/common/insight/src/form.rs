@@ -3,6 +3,7 @@
 
 use bson::{RawBsonRef, RawDocument, RawDocumentBuf};
 use serde_json::{Map, Value, json};
+use yunbase_docdb_core::op::IndexField;
 
 use crate::limits::{FORM_BYTES_MAX, FORM_DEPTH_MAX};
 
@@ -47,6 +48,24 @@ pub(crate) fn of_sort(sort: &RawDocument) -> String {
         true => String::new(),
         false => bounded(|_| Value::Object(fields.clone())),
     }
+}
+
+/// The fields and directions of an index, as JSON.
+pub(crate) fn of_index(fields: &[IndexField]) -> String {
+    let key = |field: &IndexField| {
+        (
+            field.path.clone(),
+            json!(if field.descending { -1 } else { 1 }),
+        )
+    };
+    Value::Object(fields.iter().map(key).collect()).to_string()
+}
+
+/// Whether a path seems to contain an id. An index on it would reveal that id, and serve no other.
+pub(crate) fn has_ids(fields: &[IndexField]) -> bool {
+    fields
+        .iter()
+        .any(|field| mask_ids(&field.path) != field.path)
 }
 
 /// Reduces a form's depth until it fits.

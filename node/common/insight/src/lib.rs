@@ -15,6 +15,8 @@ mod form;
 mod history;
 pub mod limits;
 mod meters;
+#[doc(hidden)]
+pub mod overloads;
 pub mod peers;
 pub mod queries;
 pub mod recorder;
@@ -22,6 +24,8 @@ pub mod series;
 pub mod space;
 mod times;
 pub mod traces;
+#[doc(hidden)]
+pub mod waste;
 
 pub use called::EndedCall;
 pub use peers::{InsightPeers, PeerInsight};

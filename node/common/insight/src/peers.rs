@@ -17,7 +17,7 @@ use yunbase_net::peer_proto::{
     NoticedRequest, NoticedResponse, StepsRequest, StepsResponse,
 };
 use yunbase_net::peers::{EndpointFactory, PeerChannels};
-use yunbase_protocol::proto::{EventsResponse, SlowQueriesResponse};
+use yunbase_protocol::proto::EventsResponse;
 
 use crate::limits::{MESSAGE_BYTES_MAX, PEER_TIMEOUT};
 use crate::recorder::Recorder;
@@ -107,8 +107,8 @@ impl Insight for PeerInsight {
         &self,
         request: Request<CostlyQueriesRequest>,
     ) -> Result<Response<CostlyQueriesResponse>, Status> {
-        let queries = self.0.queries.of(&request.get_ref().env, now_ms());
-        let answer = SlowQueriesResponse { queries }.encode_to_vec().into();
+        let report = self.0.queries.report(&request.get_ref().env, now_ms());
+        let answer = report.encode_to_vec().into();
         Ok(Response::new(CostlyQueriesResponse { answer }))
     }
 

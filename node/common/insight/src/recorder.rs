@@ -22,6 +22,7 @@ use crate::queries::CostlyQueries;
 use crate::series::Grid;
 use crate::space::Measured;
 use crate::traces::Traces;
+use crate::waste::Waste;
 
 /// A node's metrics.
 pub struct Recorder {
@@ -30,6 +31,9 @@ pub struct Recorder {
     kept: Mutex<Histories>,
     /// Queries that were costly here.
     pub queries: CostlyQueries,
+    /// Scans that an index would have avoided.
+    #[doc(hidden)]
+    pub waste: Waste,
     /// Functions that were called here.
     pub functions: CalledFunctions,
     /// Recent function calls and failed requests.
@@ -58,6 +62,7 @@ impl Recorder {
             meters: Meters::default(),
             kept: Mutex::new(kept),
             queries: CostlyQueries::default(),
+            waste: Waste::default(),
             functions: CalledFunctions::default(),
             traces: Traces::new(node),
             events: Events::default(),
@@ -130,6 +135,7 @@ impl Recorder {
         self.queries
             .retain(|env| map.environments.contains_key(env));
         self.traces.follow(map);
+        self.waste.follow(map);
         let environments = measured(map);
         let mut kept = self.kept.lock();
         kept.environments

@@ -57,6 +57,7 @@ impl GrpcServices {
             .add_service(self.file_links.into_server())
             .add_service(self.functions.into_server())
             .add_service(self.workers.into_server())
+            .add_service(self.insight.advice_server())
             .add_service(self.insight.into_server())
             .add_service(self.doctor.into_server())
             .into_axum_router()

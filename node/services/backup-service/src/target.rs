@@ -15,6 +15,7 @@ use yunbase_base::cluster::records::{ENVIRONMENTS, EnvRecord};
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::system_store::{Changes, record, unexpected};
 use yunbase_docdb_core::definition;
+use yunbase_docdb_core::manage::Management;
 use yunbase_docdb_core::op::{Op, OpReply};
 use yunbase_docdb_core::transaction::WrittenDocument;
 use yunbase_protocol::proto;
@@ -22,7 +23,7 @@ use yunbase_protocol::proto;
 use super::area::{Area, PROGRESS, replaced};
 use super::{LocalCluster, failed, storage_failed};
 use yunbase_cluster::founding::claim_name;
-use yunbase_cluster::moves;
+use yunbase_cluster::{automatic_indexes, moves};
 
 const PINS_AT_ONCE: usize = 16;
 /// How long one call waits for index builds, and how often it checks them.
@@ -35,6 +36,13 @@ struct IndexState {
     state: String,
     #[serde(default)]
     error: String,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Description {
+    #[serde(default)]
+    automatic_indexes: Vec<IndexState>,
 }
 
 fn parsed(bytes: &[u8]) -> Result<RawDocumentBuf, Failure> {
@@ -188,7 +196,13 @@ impl LocalCluster {
             self.indexes(area, collection).await?,
             Instant::now() + BUILD_WAIT,
         );
-        for op in definition::operations(collection, definition)? {
+        let mut ops = definition::operations(collection, definition)?;
+        // The management command restores automatic indexes, which the nodes of an earlier release cannot apply.
+        if self.map.lifecycle().level() < automatic_indexes::FEATURE_LEVEL {
+            ops.retain(|op| !Management::is_in(op));
+        }
+        let has_automatic = ops.iter().any(Management::is_in);
+        for op in ops {
             let index = match &op {
                 Op::CreateIndexWith { index, .. } => Some(index.name.clone()),
                 _ => None,
@@ -207,7 +221,9 @@ impl LocalCluster {
             }
         }
         let mut indexes = self.indexes(area, collection).await?;
-        while indexes.iter().any(|index| index.state == "building") {
+        while indexes.iter().any(|index| index.state == "building")
+            || has_automatic && self.builds_automatic_index(area, collection).await?
+        {
             if Instant::now() >= given_up {
                 return Ok(proto::DefineCollectionResponse::default());
             }
@@ -225,6 +241,18 @@ impl LocalCluster {
         }
         let is_ready = true;
         Ok(proto::DefineCollectionResponse { is_ready, problems })
+    }
+
+    /// A restore waits for these too, because the app's calls may time out without them.
+    async fn builds_automatic_index(&self, area: &Area, collection: &str) -> Result<bool, Failure> {
+        let collections = vec![collection.to_owned()];
+        let describe = Op::DescribeCollections { collections };
+        let OpReply::Described { documents } = self.documents().run(&area.scope, describe).await?
+        else {
+            return Err(unexpected());
+        };
+        let described: Description = record(documents.first().ok_or_else(unexpected)?)?;
+        Ok((described.automatic_indexes.iter()).any(|index| index.state == "building"))
     }
 
     async fn indexes(&self, area: &Area, collection: &str) -> Result<Vec<IndexState>, Failure> {

@@ -4,6 +4,8 @@
 //! This crate must never serve a call that has not passed the gRPC authenticator of `yunbase-auth`, or the certificate
 //! check on the peer port.
 
+#[doc(hidden)]
+pub mod automatic_indexes;
 pub mod balancer;
 pub mod deletions;
 pub mod digest;

@@ -35,6 +35,7 @@ fn limits() -> Arc<Limits> {
 
 fn query(filter: &Document, sort: &Document, limit: Option<usize>) -> WatchQuery {
     WatchQuery {
+        opened_by: yunbase_base::call::Caller::System,
         env: ENV.into(),
         collection: "c".into(),
         filter: raw(filter),

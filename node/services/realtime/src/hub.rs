@@ -10,11 +10,11 @@ use bson::RawDocumentBuf;
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use tokio::sync::{Semaphore, oneshot, watch};
-use yunbase_base::call::{Caller, Failure, KeyDirectory, Retry};
+use yunbase_base::call::{Caller, Failure, KeyDirectory, Retry, overloaded};
 use yunbase_base::clock::now_ms;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::keys::FunctionKeys;
-use yunbase_base::scan_threads::ScanThreads;
+use yunbase_base::scan_threads::{ScanError, ScanThreads};
 use yunbase_base::signed_token::TokenSigner;
 use yunbase_docdb_core::Position;
 
@@ -29,7 +29,7 @@ use crate::outbox::{Outbox, Subscriber, Texts, Watch};
 use crate::query::{Compiled, WatchQuery};
 use crate::query_id::{QueryId, fingerprint};
 use crate::replay::{Replay, Replayed};
-use crate::source::{ChangeSource, Sources};
+use crate::source::{ChangeSource, Found, Sources};
 use crate::tasks::GroupTasks;
 
 /// Number of the first result. Events are numbered from the next one.
@@ -128,6 +128,7 @@ impl Hub {
     ) -> Result<Arc<Watch>, Failure> {
         let now_ms = now_ms();
         let mut query = WatchQuery {
+            opened_by: opening.caller.clone(),
             env: opening.env.clone(),
             collection: asked.coll_name.clone(),
             filter: self.access.fill(
@@ -196,6 +197,7 @@ impl Hub {
             })
             .ok_or_else(|| resync("the queryID was not issued for this collection"))?;
         let mut query = WatchQuery {
+            opened_by: opening.caller.clone(),
             env: opening.env.clone(),
             collection: id.collection,
             filter: id.filter,
@@ -386,22 +388,40 @@ impl Hub {
         tell: impl FnOnce(&[RawDocumentBuf]) -> Result<T, Failure> + Copy + Send + 'static,
     ) -> Result<FirstResult<T>, Failure> {
         let compiled = Arc::new(Compiled::new(query)?);
-        let _permit = tokio::time::timeout_at(deadline.into(), self.first_results.acquire())
-            .await
-            .map_err(|_| {
-                let message = "too many watches are being opened at once; retry later";
-                Failure::new(
-                    ErrorCode::ExceedConcurrentRequestLimit,
-                    message,
-                    Retry::Safe,
-                )
-            })?;
         loop {
+            let permit = tokio::time::timeout_at(deadline.into(), self.first_results.acquire())
+                .await
+                .map_err(|_| overloaded("too many watches are being opened at once"))?;
             let (group, source) = self.sources.of_env(&compiled.query.env)?;
             source.barrier(deadline).await?;
             let (query, limits) = (compiled.clone(), self.limits.clone());
-            let read = move || read_first((group, source), &query, &limits, deadline, tell);
-            match self.scan_threads.run(read).await? {
+            let find = (query.query).find(limits.documents_max, limits.spare_documents);
+            let first = if let Some(scanner) = source.scanner() {
+                // It has its own bounds, under which a short query passes long ones.
+                drop(permit);
+                let ((sender, receiver), source) = (oneshot::channel(), source.clone());
+                let deliver = Box::new(move |found| {
+                    let _ = sender.send(first_of((group, source), &query, &limits, found, tell));
+                });
+                let scanned = scanner.scan(
+                    &compiled.query,
+                    find,
+                    self.limits.clone(),
+                    deadline,
+                    deliver,
+                );
+                match scanned.await {
+                    Ok(()) => receiver.await.map_err(|_| ScanError::Broken)?,
+                    Err(failure) => Err(failure),
+                }
+            } else {
+                let read = move || {
+                    let found = source.find(&query.query, find, &limits, deadline)?;
+                    first_of((group, source), &query, &limits, found, tell)
+                };
+                self.scan_threads.run(read).await?
+            };
+            match first {
                 Err(failure) if failure.is_moved() => {
                     self.sources.locate(&compiled.query.env, deadline).await?;
                 }
@@ -411,16 +431,14 @@ impl Hub {
     }
 }
 
-fn read_first<T>(
+fn first_of<T>(
     (group, source): (u32, Arc<dyn ChangeSource>),
     compiled: &Arc<Compiled>,
     limits: &Limits,
-    deadline: Instant,
+    (documents, began): Found,
     tell: impl FnOnce(&[RawDocumentBuf]) -> Result<T, Failure>,
 ) -> Result<FirstResult<T>, Failure> {
     let query = &compiled.query;
-    let find = query.find(limits.documents_max, limits.spare_documents);
-    let (documents, began) = source.find(query, find, limits, deadline)?;
     let count = documents.len();
     let shown = query.limit.unwrap_or(limits.documents_max).min(count);
     let told = tell(&documents[..shown])?;

@@ -1,6 +1,7 @@
 //! The query of a watch, on one collection, in its original and its evaluated form.
 
 use bson::{RawDocument, RawDocumentBuf};
+use yunbase_base::call::Caller;
 use yunbase_docdb_core::filter::{Filter, FilterContext, within_write_budget};
 use yunbase_docdb_core::op::FindOp;
 use yunbase_docdb_core::sort::Sort;
@@ -23,6 +24,9 @@ pub struct WatchQuery {
     pub(crate) limit: Option<usize>,
     /// The time that the query sees, fixed when the watch begins.
     pub now_ms: i64,
+    /// Its scans are attributed to this caller, also when other watches share the result.
+    #[doc(hidden)]
+    pub opened_by: Caller,
 }
 
 /// Queries with the same key have the same result and events.
@@ -170,6 +174,7 @@ mod tests {
 
     fn query(filter: RawDocumentBuf) -> WatchQuery {
         WatchQuery {
+            opened_by: Caller::System,
             env: "e".into(),
             collection: "c".into(),
             filter,

@@ -190,6 +190,7 @@ mod tests {
 
     fn compiled(collection: &str, filter: RawDocumentBuf) -> Compiled {
         Compiled::new(WatchQuery {
+            opened_by: yunbase_base::call::Caller::System,
             env: "e".into(),
             collection: collection.into(),
             filter,

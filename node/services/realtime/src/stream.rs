@@ -141,6 +141,7 @@ impl Hub {
             .await?;
 
         let query = WatchQuery {
+            opened_by: caller.clone(),
             env: asked.env,
             collection: asked.collection,
             filter: asked.filter,

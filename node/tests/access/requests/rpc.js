@@ -194,6 +194,7 @@ const ofEnvironment = {
 
   'Insight/Series': {},
   'Insight/SlowQueries': {},
+  'QueryAdvice/ListAdvisedQueries': {},
   'Insight/FunctionFigures': {},
 
   'MessagePush/SetPushApp': setting('MessagePush/SetPushApp'),
@@ -345,6 +346,7 @@ const ofCluster = {
   'Forms/SetForm': { message: () => ({ form: shop.formOf() }) },
   'Insight/Series, of the cluster': {},
   'Insight/SlowQueries, of the cluster': {},
+  'QueryAdvice/ListAdvisedQueries, of the cluster': {},
   'Insight/Events': {},
   'Jobs/ListJobs': {},
   'Space/GetSpace': {},

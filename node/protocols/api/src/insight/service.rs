@@ -14,9 +14,9 @@ use yunbase_insight::peers::InsightPeers;
 use yunbase_insight::recorder::Recorder;
 use yunbase_insight::series::{Grid, series};
 use yunbase_insight::{called, events, queries};
-use yunbase_net::peer_proto::{
-    CalledFunctionsRequest, CostlyQueriesRequest, Figures, NoticedRequest,
-};
+use yunbase_net::peer_proto::{CalledFunctionsRequest, Figures, NoticedRequest};
+use yunbase_proto::query_advice_server::{QueryAdvice, QueryAdviceServer};
+use yunbase_proto::{AdvisedQueries, AdvisedQuery};
 use yunbase_protocol::proto;
 use yunbase_protocol::proto::insight_server::{Insight, InsightServer};
 
@@ -24,9 +24,10 @@ use yunbase_protocol::proto::insight_server::{Insight, InsightServer};
 const MESSAGE_BYTES_MAX: usize = 16 << 10;
 
 /// The service.
+#[derive(Clone)]
 pub struct InsightService {
     recorder: Arc<Recorder>,
-    others: InsightPeers,
+    others: Arc<InsightPeers>,
     map: SharedMap,
     authenticator: Authenticator,
     now_ms: fn() -> i64,
@@ -44,7 +45,7 @@ impl InsightService {
     ) -> Self {
         Self {
             recorder,
-            others,
+            others: Arc::new(others),
             map,
             authenticator,
             now_ms,
@@ -54,6 +55,22 @@ impl InsightService {
     /// The service as tonic mounts it.
     pub fn into_server(self) -> InsightServer<Self> {
         InsightServer::new(self).max_decoding_message_size(MESSAGE_BYTES_MAX)
+    }
+
+    pub(crate) fn advice_server(&self) -> QueryAdviceServer<Self> {
+        QueryAdviceServer::new(self.clone()).max_decoding_message_size(MESSAGE_BYTES_MAX)
+    }
+
+    async fn advised_queries(
+        &self,
+        request: Request<proto::SlowQueriesRequest>,
+        method: &str,
+    ) -> Result<Vec<AdvisedQuery>, Status> {
+        let env = &request.get_ref().env;
+        let actions = (Action::DataRead, Action::DataRead);
+        self.admit(&request, method, env, actions).await?;
+        let limit = limit(request.get_ref().limit, QUERIES, QUERIES_MAX);
+        Ok(queries::of_cluster(&self.recorder, &self.others, env, (self.now_ms)(), limit).await)
     }
 
     /// Authorizes `of_env` in `env`, or `of_all` on the cluster if `env` is empty.
@@ -84,7 +101,7 @@ impl InsightService {
         action: Action,
         place: Place<'_>,
     ) -> Result<Access, Status> {
-        let method = format!("/yunbase.v1.Insight/{method}");
+        let method = format!("/yunbase.v1.{method}");
         let (admitted, _) = self
             .authenticator
             .authorize(request, &method, action, place)
@@ -102,6 +119,18 @@ fn limit(requested: u32, usual: usize, most: usize) -> usize {
 }
 
 #[tonic::async_trait]
+impl QueryAdvice for InsightService {
+    async fn list_advised_queries(
+        &self,
+        request: Request<proto::SlowQueriesRequest>,
+    ) -> Result<Response<AdvisedQueries>, Status> {
+        let method = "QueryAdvice/ListAdvisedQueries";
+        let queries = self.advised_queries(request, method).await?;
+        Ok(Response::new(AdvisedQueries { queries }))
+    }
+}
+
+#[tonic::async_trait]
 impl Insight for InsightService {
     async fn series(
         &self,
@@ -109,7 +138,7 @@ impl Insight for InsightService {
     ) -> Result<Response<proto::SeriesResponse>, Status> {
         let env = &request.get_ref().env;
         let actions = (Action::SchemaView, Action::ClusterView);
-        self.admit(&request, "Series", env, actions).await?;
+        self.admit(&request, "Insight/Series", env, actions).await?;
         let requested = request.into_inner();
         let grid = Grid::of(&requested, (self.now_ms)());
         let question = grid.request(&requested.env);
@@ -130,25 +159,8 @@ impl Insight for InsightService {
         &self,
         request: Request<proto::SlowQueriesRequest>,
     ) -> Result<Response<proto::SlowQueriesResponse>, Status> {
-        let env = &request.get_ref().env;
-        let actions = (Action::DataRead, Action::DataRead);
-        self.admit(&request, "SlowQueries", env, actions).await?;
-        let requested = request.into_inner();
-        let question = CostlyQueriesRequest {
-            env: requested.env.clone(),
-        };
-        let answers = self.others.ask(|mut other| {
-            let question = question.clone();
-            async move { other.costly_queries(question).await }
-        });
-        let answers = answers.await.into_iter();
-        let reported = answers.filter_map(|(_, reported)| {
-            let reported = proto::SlowQueriesResponse::decode(reported.answer).ok()?;
-            Some(reported.queries)
-        });
-        let own = self.recorder.queries.of(&requested.env, (self.now_ms)());
-        let reported = reported.flatten().chain(own);
-        let queries = queries::together(reported, limit(requested.limit, QUERIES, QUERIES_MAX));
+        let advised = self.advised_queries(request, "Insight/SlowQueries").await?;
+        let queries = advised.into_iter().filter_map(|one| one.query).collect();
         Ok(Response::new(proto::SlowQueriesResponse { queries }))
     }
 
@@ -158,7 +170,7 @@ impl Insight for InsightService {
     ) -> Result<Response<proto::FunctionFiguresResponse>, Status> {
         let env = &request.get_ref().env;
         let actions = (Action::DataRead, Action::DataRead);
-        self.admit(&request, "FunctionFigures", env, actions)
+        self.admit(&request, "Insight/FunctionFigures", env, actions)
             .await?;
         if env.is_empty() {
             return Err(Status::invalid_argument("`env` is missing"));
@@ -186,7 +198,12 @@ impl Insight for InsightService {
         request: Request<proto::EventsRequest>,
     ) -> Result<Response<proto::EventsResponse>, Status> {
         let access = self
-            .authorize(&request, "Events", Action::ClusterView, Place::Anywhere)
+            .authorize(
+                &request,
+                "Insight/Events",
+                Action::ClusterView,
+                Place::Anywhere,
+            )
             .await?;
         let requested = request.into_inner();
         let answers = self

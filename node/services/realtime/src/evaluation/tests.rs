@@ -14,6 +14,7 @@ fn evaluation(
     documents: Vec<RawDocumentBuf>,
 ) -> Evaluation {
     let query = WatchQuery {
+        opened_by: yunbase_base::call::Caller::System,
         env: "e".into(),
         collection: "c".into(),
         filter,

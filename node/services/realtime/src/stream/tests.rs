@@ -88,6 +88,7 @@ impl Watcher {
 /// The result of a query at this moment.
 fn result(bed: &Fixture, asked: &StreamQuery) -> Documents {
     let query = WatchQuery {
+        opened_by: Caller::System,
         env: asked.env.clone(),
         collection: asked.collection.clone(),
         filter: asked.filter.clone(),
