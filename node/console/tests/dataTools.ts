@@ -49,7 +49,28 @@ const indexes = [
   }),
 ];
 
+const automaticIndexes = [
+  index(
+    'auto_tags_1_due_-1',
+    [
+      ['tags', 1],
+      ['due', -1],
+    ],
+    { cause: `find {"tags":"?","${HOSTILE}":{"$ne":"?"}} sort {"due":-1}` },
+  ),
+];
+const declinedIndexes = [{ fields: [{ path: 'color', direction: int(1) }] }];
+
 const plan = {
+  suggestedIndexes: [
+    {
+      collection: 'todos',
+      fields: [
+        { path: 'priority', direction: int(1) },
+        { path: 'due', direction: int(-1) },
+      ],
+    },
+  ],
   stage: 'collection scan',
   direction: 'forward',
   expectedExamined: long(120_340),
@@ -95,7 +116,15 @@ export function database(request: Request): Response {
   const result = (): Partial<Response> => {
     if (request.listCollections) {
       const sizes = { count: long(120_340), size: long(48_000_000), indexSizeEstimate: long(5_600_000) };
-      return described({ name: 'todos', ...sizes, createdAt: { $date: long(1_766_000_000_000) }, indexes, access: customRules });
+      return described({
+        name: 'todos',
+        ...sizes,
+        createdAt: { $date: long(1_766_000_000_000) },
+        indexes,
+        automaticIndexes,
+        declinedIndexes,
+        access: customRules,
+      });
     }
     if (request.listIndexes) return described(...indexes);
     if (request.getAccess) return described({ version: long(7), access: customRules });

@@ -66,7 +66,7 @@ test('a dry run changes nothing, and its diff is what a real run does', () => {
   const { 'miniprogram/wx-cloud.js': client, 'miniprogram/wx-cloud.wxs': viewModule, ...rest } = contents(project);
   assert.deepEqual(rest, contents(patched));
   assert.match(client + viewModule, /^\/\*! yunbase/);
-  assert.deepEqual(JSON.parse(rest['yunbase.json']), { aliases: ['shop-1a2b3c'], httpPaths: 'relative', preset: 'production', policy: { shared_workers: true, prefix_redirects: true, strict_callbacks: true, 'env.result_bytes': '4GiB', invoke_default: "auth.loginType == 'WECHAT'" }, collections: { teas: {} } });
+  assert.deepEqual(JSON.parse(rest['yunbase.json']), { aliases: ['shop-1a2b3c'], httpPaths: 'relative', preset: 'production', policy: { shared_workers: true, auto_indexes: true, prefix_redirects: true, strict_callbacks: true, hold_connections: true, 'env.result_bytes': '4GiB', invoke_default: "auth.loginType == 'WECHAT'" }, collections: { teas: {} } });
   assert.deepEqual(json(...words).changes, []);
 });
 
@@ -174,7 +174,7 @@ test('the suggested rules show users their own documents and no others', async (
   });
   const report = json('migrate', project, '--url', url, '--env', 'rules');
   const declared = JSON.parse(contents(project)['yunbase.json']);
-  assert.deepEqual(declared.policy, { shared_workers: true, prefix_redirects: true, strict_callbacks: true, 'env.result_bytes': '4GiB', invoke_default: "auth.loginType == 'WECHAT'", 'invoke.buy': "auth.loginType == 'WECHAT'", 'invoke.paid': false });
+  assert.deepEqual(declared.policy, { shared_workers: true, auto_indexes: true, prefix_redirects: true, strict_callbacks: true, hold_connections: true, 'env.result_bytes': '4GiB', invoke_default: "auth.loginType == 'WECHAT'", 'invoke.buy': "auth.loginType == 'WECHAT'", 'invoke.paid': false });
   assert.deepEqual(declared.collections.sessions, { rules: 'ADMINONLY' });
   Object.assign(declared.collections, JSON.parse(`{${report.without_rules.map(({ add }) => add)}}`));
   writeFileSync(path.join(project, 'yunbase.json'), JSON.stringify({ ...declared, aliases: [] }));

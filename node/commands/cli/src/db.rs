@@ -21,8 +21,9 @@ use crate::exit::Exit;
 use crate::export::ExportArgs;
 use crate::failure::{CliError, conclude};
 use crate::import::ImportArgs;
+use crate::index_advice;
 use crate::operators::note;
-use crate::output::{OutputArgs, would};
+use crate::output::{Format, OutputArgs, would};
 use crate::trials::RunArgs;
 use collections::CollectionVerb;
 use indexes::IndexVerb;
@@ -69,7 +70,7 @@ enum Verb {
     Aggregate(AggregateArgs),
     /// Run a statement in the language of the SDKs, optionally as an end user
     Run(RunArgs),
-    /// Show the execution plan of a query
+    /// Show the execution plan of a query, and the indexes that it lacks
     Explain(FindArgs),
     /// Manage the indexes of a collection
     #[command(subcommand)]
@@ -209,7 +210,7 @@ impl DbCommand {
             Verb::Aggregate(args) => session.aggregate(&args).await,
             Verb::Explain(args) => {
                 let plan = session.query(&args)?.explain().await?;
-                session.shared.output.value(&ejson::to_json(plan))
+                session.print_plan(plan)
             }
             Verb::Run(args) => {
                 args.run(
@@ -303,7 +304,7 @@ impl Session {
         let aggregate = self.collection(&args.collection).aggregate(stages);
         if args.explain {
             let plan = aggregate.explain().await?;
-            return self.shared.output.value(&ejson::to_json(plan));
+            return self.print_plan(plan);
         }
         let documents = match aggregate.all().await {
             // The result is too large for one reply.
@@ -316,6 +317,15 @@ impl Session {
             outcome => outcome?,
         };
         self.shared.output.data(documents)
+    }
+
+    fn print_plan(&self, plan: Document) -> Result<(), CliError> {
+        let plan = ejson::to_json(plan);
+        self.shared.output.value(&plan)?;
+        if self.shared.output.format() == Format::Table {
+            index_advice::print_for_plan(&self.target.env, &plan);
+        }
+        Ok(())
     }
 
     async fn insert(&self, args: &InsertArgs) -> Result<(), CliError> {

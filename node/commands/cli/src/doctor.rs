@@ -15,6 +15,7 @@ use crate::environment::Environment;
 use crate::exit::Exit;
 use crate::failure::{CliError, conclude};
 use crate::hidden_documents;
+use crate::index_advice;
 use crate::language::{Language, Text};
 use crate::management::Management;
 use crate::output::{Format, OutputArgs, Printed, line, print_note, print_warning};
@@ -70,7 +71,7 @@ impl DoctorCommand {
         }
         // Notes are not problems: neither they nor a failure to collect them changes the exit code.
         let notes = Box::pin(print_notes(&mut management, &target, language));
-        let _ = tokio::time::timeout(hidden_documents::TIME_MAX, notes).await;
+        let _ = tokio::time::timeout(WARNING_TIME_MAX, notes).await;
         let summary = match findings.len() {
             0 => crate::text!("no problems found", "未发现问题"),
             1 => crate::text!("1 problem found", "发现 1 个问题"),
@@ -103,11 +104,18 @@ async fn print_notes(management: &mut Management, target: &Target, language: Lan
     let listed = management
         .list_environments(ListEnvironmentsRequest {})
         .await;
-    for listed in listed.unwrap_or_default().environments {
-        let environment = Environment {
-            cluster: target.clone(),
-            env: listed.name,
-        };
+    let listed = listed.unwrap_or_default().environments.into_iter();
+    let environments = Vec::from_iter(listed.map(|listed| Environment {
+        cluster: target.clone(),
+        env: listed.name,
+    }));
+    // These come first, because a node that is busy with scans may not answer the other checks in time.
+    for environment in &environments {
+        if let Some(note) = index_advice::note(management, environment).await {
+            print_about(&environment.env, &note, language);
+        }
+    }
+    for environment in environments {
         if let Some(note) = sharing::note(management, &environment).await {
             print_about(&environment.env, &note, language);
         }

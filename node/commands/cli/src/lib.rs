@@ -27,6 +27,7 @@ pub mod function_headers;
 pub mod function_logs;
 pub mod hidden_documents;
 pub mod import;
+mod index_advice;
 pub mod index_wait;
 pub mod json_file;
 pub mod key;

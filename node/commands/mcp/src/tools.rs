@@ -95,7 +95,7 @@ pub(crate) const TOOLS: &[Tool] = &[
     reads(
         "list_indexes",
         &["db", "index", "list"],
-        "List the indexes of a collection",
+        "List the indexes of a collection. The database built those marked `automatic` for the query in `cause`",
         &[COLLECTION],
     ),
     reads(

@@ -4,7 +4,8 @@ use jsonc_parser::ParseOptions;
 use jsonc_parser::cst::{CstInputValue, CstObject, CstObjectProp, CstRootNode};
 use serde_json::{Value, json};
 use yunbase_base::policy::names::{
-    ENV_RESULT_BYTES, PREFIX_REDIRECTS, SHARED_WORKERS, STRICT_CALLBACKS,
+    AUTO_INDEXES, ENV_RESULT_BYTES, HOLD_CONNECTIONS, PREFIX_REDIRECTS, SHARED_WORKERS,
+    STRICT_CALLBACKS,
 };
 use yunbase_cli::failure::CliError;
 
@@ -58,8 +59,10 @@ fn merge(mut text: String, existing: &Value, survey: &Survey) -> Option<String> 
     add(&["policy", SHARED_WORKERS], json!(true))?;
     // A project with a preset may be deployed already, and its behaviour must not change.
     if existing.get("preset").is_none() {
+        add(&["policy", AUTO_INDEXES], json!(true))?;
         add(&["policy", PREFIX_REDIRECTS], json!(true))?;
         add(&["policy", STRICT_CALLBACKS], json!(true))?;
+        add(&["policy", HOLD_CONNECTIONS], json!(true))?;
         add(&["policy", ENV_RESULT_BYTES], json!("4GiB"))?;
     }
     for (setting, chosen) in &survey.invoke_rules {

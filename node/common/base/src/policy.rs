@@ -95,8 +95,12 @@ impl Setting {
             (Preset::Open, _) if self.name == names::TRACE_PAYLOADS => self.production,
             // Nor must it put functions into one process.
             (Preset::Open, _) if self.name == names::SHARED_WORKERS => self.production,
+            // Nor must it stall a function that writes to a message broker.
+            (Preset::Open, _) if self.name == names::HOLD_CONNECTIONS => self.production,
             // Nor must it refuse calls between functions.
             (Preset::Open, _) if self.name == names::STRICT_CALLBACKS => self.production,
+            // Nor must it use the disk for indexes that nobody asked for.
+            (Preset::Open, _) if self.name == names::AUTO_INDEXES => self.production,
             (Preset::Open, _) if IMPLIED_SWITCHES.contains(&self.name) => self.production,
             (Preset::Open, Kind::Switch | Kind::Rule) => "true",
             (Preset::Open, Kind::Bytes | Kind::Count) => UNLIMITED,
@@ -134,6 +138,8 @@ settings! {
     TRACES = "traces", Switch, "true";
     TRACE_PAYLOADS = "trace_payloads", Switch, "false";
     SHARED_WORKERS = "shared_workers", Switch, "false";
+    HOLD_CONNECTIONS = "hold_connections", Switch, "false";
+    AUTO_INDEXES = "auto_indexes", Switch, "false";
     PREFIX_REDIRECTS = "prefix_redirects", Switch, "false";
     INFER_CSV_TYPES = "infer_csv_types", Switch, "false";
     STRICT_CALLBACKS = "strict_callbacks", Switch, "false";
@@ -366,6 +372,8 @@ mod tests {
                     APPSECRET,
                     TRACE_PAYLOADS,
                     SHARED_WORKERS,
+                    HOLD_CONNECTIONS,
+                    AUTO_INDEXES,
                     STRICT_CALLBACKS,
                     FILES_URL
                 ]

@@ -34,6 +34,16 @@ export interface AddOperatorResponse {
   operator?: Operator | undefined;
 }
 
+export interface AdvisedQueries {
+  queries: AdvisedQuery[];
+}
+
+export interface AdvisedQuery {
+  query?: SlowQuery | undefined;
+  /** The indexes that its last slow run lacked. They may have been created since. */
+  suggestedIndexes: SuggestedIndex[];
+}
+
 /** Runs an aggregation pipeline on a collection. Returns the whole result in one `Found`. */
 export interface Aggregate {
   collection?: string | undefined;
@@ -932,7 +942,7 @@ export interface DescribeHistoryRequest {
   env?: string | undefined;
   /** At most 4. */
   positions?: ChangePositionInput[] | undefined;
-  /** Asks for `rooms`. */
+  /** Asks for `rooms` and `call_bytes`. */
   wantsRoom?: boolean | undefined;
 }
 
@@ -952,6 +962,8 @@ export interface DescribeHistoryResponse {
   rooms: NodeRoom[];
   /** Whether such a restore has begun and not finished. */
   isBeingRestored: boolean;
+  /** Bytes that the nodes have sent in answer to function and database calls. Drills and full backups slow down while it changes. */
+  callBytes: number;
 }
 
 export interface DescribeScanRequest {
@@ -1923,6 +1935,8 @@ export interface ListDrillsResponse {
   drills: DrillResult[];
   /** Environments whose requested drill has not ended. */
   requested: string[];
+  /** Only the environments that have scheduled drills. */
+  next: NextDrill[];
 }
 
 export interface ListDroppedCollectionsRequest {
@@ -2256,6 +2270,12 @@ export interface NewStoredFile {
   metadata?: Record<string, string> | undefined;
   owner?: string | undefined;
   condition?: FileCondition | undefined;
+}
+
+export interface NextDrill {
+  env: string;
+  /** Its earliest start, in milliseconds since 1970; the present if it is due or running. */
+  atMs: number;
 }
 
 export interface NodeJobs {
@@ -3750,6 +3770,13 @@ export interface SucceededAttack {
   detail: string;
 }
 
+export interface SuggestedIndex {
+  /** For `$lookup`, the joined collection. */
+  collection: string;
+  /** JSON such as `{"openid":1,"createdAt":-1}`. */
+  keys: string;
+}
+
 export interface TakeScanRequest {
   secret?: string | undefined;
 }
@@ -3849,7 +3876,7 @@ export interface TransferSettings {
   rateLimit: string;
   /**
    * The time of day of full backups with its zone, such as `03:00+08:00`; empty for any time. It applies if they are at
-   * least a day apart.
+   * least a day apart. Drills that are at least a day apart follow it too.
    */
   fullAt: string;
 }
@@ -3859,7 +3886,7 @@ export interface TransferSettingsInput {
   rateLimit?: string | undefined;
   /**
    * The time of day of full backups with its zone, such as `03:00+08:00`; empty for any time. It applies if they are at
-   * least a day apart.
+   * least a day apart. Drills that are at least a day apart follow it too.
    */
   fullAt?: string | undefined;
 }
@@ -4427,6 +4454,8 @@ export interface Methods {
   'PublishableKeys/ListPublishableKeys': { request: ListPublishableKeysRequest; answer: ListPublishableKeysResponse };
   /** Revokes a key on all nodes at once. */
   'PublishableKeys/DeletePublishableKey': { request: DeletePublishableKeyRequest; answer: DeletePublishableKeyResponse };
+  /** Returns the queries of `Insight/SlowQueries`, each with the indexes that would serve it. Needs `data.read`. */
+  'QueryAdvice/ListAdvisedQueries': { request: SlowQueriesRequest; answer: AdvisedQueries };
   /** Returns hashes of changes, which show whether a backup is part of this cluster's history. */
   'RestoreData/DescribeHistory': { request: DescribeHistoryRequest; answer: DescribeHistoryResponse };
   /** Reports whether this cluster's own S3 port stores an object. */

@@ -6,7 +6,7 @@ import type { ClusterEvent } from '@/api/types';
 /** How much an event matters, as charts and badges colour it. */
 export function eventTone({ kind }: Pick<ClusterEvent, 'kind'>): 'plain' | 'warn' | 'danger' {
   if (kind === 'node_unreachable' || kind === 'disk_low') return 'danger';
-  return kind === 'election' || kind === 'node_left' ? 'warn' : 'plain';
+  return kind === 'election' || kind === 'node_left' || kind === 'overloaded' ? 'warn' : 'plain';
 }
 
 /** One sentence on an event. It holds names from data: show it in `<Text>`. */
@@ -24,8 +24,13 @@ export function useEventText(): (event: ClusterEvent) => string {
           return t(`events.${kind}`, { node: about });
         case 'disk_low':
           return t('events.disk_low', { node, detail });
+        case 'overloaded':
+          return env ? t('events.function_overloaded', { node, name: detail, env }) : t('events.node_overloaded', { node });
         case 'deploy':
           return t('events.deploy', { names: detail.replaceAll(',', ', '), env });
+        case 'index_created':
+        case 'index_retired':
+          return t(`events.${kind}`, { detail, env });
         case 'started':
           return t('events.started', { node: about, version: detail });
         default:

@@ -128,6 +128,12 @@ test('a query is explained and gets the index that it needs', async ({ page }) =
   await panel.getByRole('button', { name: 'Explain again' }).click();
   await expect(panel).toContainText('Examined 1 document to return 1');
   await expect(panel.getByRole('list', { name: 'Plan' })).toContainText('Index age_1');
+
+  const filter = '{ "place": { "$near": { "$geometry": { "type": "Point", "coordinates": [1, 2] } } } }';
+  await open(page, collection, `documents?${new URLSearchParams({ filter })}`);
+  await page.getByRole('button', { name: 'Explain', exact: true }).click();
+  await panel.getByRole('button', { name: 'Create suggested index' }).click();
+  await expect(form.getByRole('combobox', { name: 'Order of field 1' })).toHaveValue('geo');
 });
 
 test('a pipeline is put together, run, weighed and exported', async ({ page }) => {

@@ -60,6 +60,21 @@ test('an index is shown before it is made', async ({ page }) => {
   await expect(page).not.toHaveURL(/fields=/);
 });
 
+test('an automatic index shows its query, use and size, and can be dropped', async ({ page }) => {
+  const asked = await open(page, 'indexes');
+  const name = 'auto_tags_1_due_-1';
+  const row = page.getByRole('row', { name });
+  await expect(row).toContainText('Built automatically for find {"tags":"?","<img src=x');
+  await expect(row).toContainText(/1\.\d+\sMi?B.*18,204/);
+  await expect(page.getByText('This automatic index was dropped')).toContainText('color');
+  await row.getByRole('button', { name: /^Drop index/ }).click();
+  const question = page.getByRole('alertdialog');
+  await expect(question).toContainText('stays dropped');
+  await question.getByRole('textbox').fill(name);
+  await question.getByRole('button', { name: 'Drop' }).click();
+  await expect.poll(() => asked.find(({ dropIndex }) => dropIndex)?.dropIndex).toEqual({ collection: 'todos', name });
+});
+
 test('stages are moved, turned off and kept in the address', async ({ page }) => {
   await open(page, `aggregation?${pipeline}`);
   const stage = (place: number) => page.getByRole('region', { name: `Stage ${place}`, exact: true });

@@ -23,6 +23,7 @@ export const views: View[] = [
     await page.getByRole('dialog').locator('select').first().selectOption('text');
   }),
   view('needed-index', `indexes?${new URLSearchParams({ fields: '{"done":1,"due":-1,"priority":1}' })}`),
+  view('drop-automatic-index', 'indexes', press(/auto_tags/)),
   view('drop-index', 'indexes', press(/done_1_due_-1/)),
   view(
     'explain',

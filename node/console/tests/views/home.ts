@@ -59,6 +59,9 @@ const query = (collection: string, form: string, more: Partial<SlowQuery> = {}):
   ...more,
 });
 
+/** The indexes that each of the slow queries lacked when it ran. */
+const SUGGESTED = [['{"paid":1,"at":-1}'], [], ['{"day":1}']];
+
 const act = (id: string, minutes: number, more: Partial<AuditEntry>): AuditEntry => ({
   id,
   atMs: ago(minutes),
@@ -87,7 +90,7 @@ const ofCluster: Answers = {
 
 const answers: Answers = {
   ...ofCluster,
-  'Insight/SlowQueries': () => ({
+  'QueryAdvice/ListAdvisedQueries': () => ({
     queries: [
       query('orders', '{"paid":"?","at":{"$gte":"?"}}', { sort: '{"at":-1}' }),
       query('visits', '[{"$match":{"page":"?"}},{"$group":{"_id":"$day","n":{"$sum":"?"}}}]', {
@@ -98,7 +101,10 @@ const answers: Answers = {
         returned: 30,
       }),
       query('visits', '{"day":"?"}', { operation: 'count', count: 3, totalUs: 290_000, maxUs: 110_000 }),
-    ],
+    ].map((query, at) => ({
+      query,
+      suggestedIndexes: (SUGGESTED[at] ?? []).map((keys) => ({ collection: query.collection, keys })),
+    })),
   }),
   'Insight/FunctionFigures': () => ({
     functions: [

@@ -4,13 +4,15 @@ use std::time::Duration;
 
 use bson::Bson;
 use clap::{Args, Subcommand};
-use serde_json::json;
+use serde_json::{Value, json};
 use yunbase_client::Index;
 
 use super::Session;
-use crate::ejson::parse_document;
+use crate::ejson::{parse_document, to_json};
 use crate::failure::CliError;
+use crate::index_advice::{create_command, field_arguments, items};
 use crate::index_wait;
+use crate::output::{Format, Printed, line, print_note, print_warning};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum IndexVerb {
@@ -27,12 +29,12 @@ pub(super) enum IndexVerb {
         #[arg(long)]
         wait: bool,
     },
-    /// List indexes
+    /// List indexes, including automatic ones and the queries that caused them
     List {
         /// Collection name
         collection: String,
     },
-    /// Drop an index
+    /// Drop an index; an automatic one is not built again
     Drop {
         /// Collection name
         collection: String,
@@ -89,18 +91,78 @@ impl Session {
                 }
                 self.shared.output.value(&result)
             }
-            IndexVerb::List { collection } => self
-                .shared
-                .output
-                .documents(self.collection(&collection).list_indexes().await?),
+            IndexVerb::List { collection } => self.list_indexes(&collection).await,
             IndexVerb::Drop { collection, name } => {
                 if self.only_say(&format!("remove index {name} of {collection}"))? {
                     return Ok(());
                 }
+                // Only the note needs the description.
+                let described = self.describe(&collection).await.unwrap_or_default();
                 self.collection(&collection).drop_index(&name).await?;
+                let mut automatic = items(&described["automaticIndexes"]).iter();
+                if let Some(index) = automatic.find(|index| index["name"] == name) {
+                    let command = create_command(&self.target.env, &collection, index);
+                    print_note(format_args!(
+                        "this automatic index stays dropped; to bring it back, declare it:\n  {command}"
+                    ));
+                }
                 self.shared.output.value(&json!({ "dropped": name }))
             }
         }
+    }
+
+    /// The description of a collection, or null if there is none.
+    async fn describe(&self, collection: &str) -> Result<Value, CliError> {
+        let mut all = self.client.list_collections().await?.into_iter();
+        let found = all.find(|one| one.get_str("name").is_ok_and(|name| name == collection));
+        Ok(found.map(to_json).unwrap_or_default())
+    }
+
+    async fn list_indexes(&self, collection: &str) -> Result<(), CliError> {
+        let output = self.shared.output;
+        let declared = self.collection(collection).list_indexes().await?;
+        // Describing thousands of collections can fail where listing the indexes of one does not.
+        let described = self.describe(collection).await.unwrap_or_else(|error| {
+            print_warning(format_args!(
+                "cannot list the automatic indexes: {}",
+                error.message
+            ));
+            Value::Null
+        });
+        let automatic = items(&described["automaticIndexes"]);
+        if output.format() != Format::Table {
+            let marked = automatic.iter().cloned().map(|mut index| {
+                index["automatic"] = true.into();
+                index
+            });
+            let rows = declared.into_iter().map(to_json).chain(marked);
+            return output.printed(Printed::Rows(rows.collect()));
+        }
+        output.documents(declared)?;
+        // A column would cut off the query.
+        for index in automatic {
+            line("");
+            output.value(&json!({
+                "automatic_index": index["name"], "fields": field_arguments(index), "caused_by": index["cause"],
+                "state": index["state"], "size": index["sizeEstimate"], "uses": index["usedCount"],
+                "created": index["createdAt"],
+            }))?;
+        }
+        for index in items(&described["declinedIndexes"]) {
+            let mut declared = items(&described["indexes"]).iter();
+            if declared.any(|other| other["fields"] == index["fields"]) {
+                continue;
+            }
+            let command = create_command(&self.target.env, collection, index);
+            let why = match index["until"].is_null() {
+                true => "was dropped and stays dropped",
+                false => "was removed because it did not help or grew too large",
+            };
+            print_note(format_args!(
+                "an automatic index {why}; to bring it back, declare it:\n  {command}"
+            ));
+        }
+        Ok(())
     }
 }
 

@@ -130,7 +130,7 @@ fn cell(name: &str, value: &Value, content: Content, zone: &TimeZone) -> String 
 }
 
 fn is_size(name: &str) -> bool {
-    name.ends_with("bytes") || matches!(name, "size" | "indexSizeEstimate")
+    name.ends_with("bytes") || matches!(name, "size" | "sizeEstimate" | "indexSizeEstimate")
 }
 
 /// Control characters would break the layout, or act on the terminal.

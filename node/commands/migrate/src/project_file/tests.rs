@@ -18,7 +18,7 @@ fn merged(text: &str) -> Option<String> {
 
 #[test]
 fn a_new_file_is_indented_json() {
-    let expected = json!({"aliases": "@", "httpPaths": "relative", "preset": "production", "policy": {"shared_workers": true, "prefix_redirects": true, "strict_callbacks": true, "env.result_bytes": "4GiB", "invoke.hook": "true"}, "collections": {"a": {}, "b": {}}});
+    let expected = json!({"aliases": "@", "httpPaths": "relative", "preset": "production", "policy": {"shared_workers": true, "auto_indexes": true, "prefix_redirects": true, "strict_callbacks": true, "hold_connections": true, "env.result_bytes": "4GiB", "invoke.hook": "true"}, "collections": {"a": {}, "b": {}}});
     let expected = format!("{expected:#}\n").replace("\"@\"", r#"["old-1", "old-2"]"#);
     assert_eq!(merged("").unwrap(), expected);
     assert_eq!(merged("// mine").unwrap(), format!("// mine\n{expected}"));

@@ -11,7 +11,8 @@ use yunbase_base::collections::FILES;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::policy::Preset;
 use yunbase_base::policy::names::{
-    ENV_RESULT_BYTES, PREFIX_REDIRECTS, SHARED_WORKERS, STRICT_CALLBACKS,
+    AUTO_INDEXES, ENV_RESULT_BYTES, HOLD_CONNECTIONS, PREFIX_REDIRECTS, SHARED_WORKERS,
+    STRICT_CALLBACKS,
 };
 use yunbase_client::proto::{PolicyOverride, UpdatePolicyRequest};
 use yunbase_client::{Client, Index};
@@ -162,7 +163,7 @@ impl Schema {
     ) -> Result<(), CliError> {
         let indexes = live.and_then(|live| live["indexes"].as_array());
         let mut indexes = by_name(indexes.into_iter().flatten().cloned());
-        // The automatic index does not count, and a declared index of its name replaces it.
+        // The built-in index does not count, and a declared index of its name replaces it.
         indexes.retain(|name, index| {
             name != "_openid_1" || index["sparse"] != true || index["unique"] == true
         });
@@ -268,8 +269,10 @@ impl Schema {
         // `init` and `migrate` write these settings, and a node of an earlier release would refuse the whole deploy for them.
         let optional = [
             SHARED_WORKERS,
+            AUTO_INDEXES,
             PREFIX_REDIRECTS,
             STRICT_CALLBACKS,
+            HOLD_CONNECTIONS,
             ENV_RESULT_BYTES,
         ];
         let set = file.policy_overrides().filter(|(name, _)| {

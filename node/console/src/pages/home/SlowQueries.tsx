@@ -1,7 +1,6 @@
 import { Gauge } from 'lucide-react';
 import { useTranslation } from 'react-i18next';
 import { useCall } from '@/api/hooks';
-import type { SlowQuery } from '@/api/types';
 import { useAccess } from '@/app/access';
 import { Link } from '@/app/Link';
 import { usePlace } from '@/app/place';
@@ -12,7 +11,7 @@ import { Skeleton } from '@/ui/Progress';
 import { Table, type TableColumn } from '@/ui/Table';
 import { Text } from '@/ui/Text';
 import styles from './home.module.css';
-import { IndexFor } from './IndexFor';
+import { type AdvisedRow, IndexFor } from './IndexFor';
 import { Quiet } from './Quiet';
 
 const SHOWN_MAX = 6;
@@ -25,12 +24,12 @@ export function SlowQueries() {
   const { whyNot } = useAccess();
   const closed = whyNot('data.read');
   const request = closed ? undefined : { env, limit: SHOWN_MAX };
-  const { data, error, refetch } = useCall('Insight/SlowQueries', request, { everyMs: EVERY_MS });
+  const { data, error, refetch } = useCall('QueryAdvice/ListAdvisedQueries', request, { everyMs: EVERY_MS });
   const format = useFormat();
 
   if (closed) return <Quiet>{closed}</Quiet>;
   if (!data) return error ? <ErrorNote error={error} onRetry={refetch} /> : <Skeleton />;
-  const columns: TableColumn<SlowQuery>[] = [
+  const columns: TableColumn<AdvisedRow>[] = [
     { id: 'query', title: t('query'), render: (query) => <Form query={query} /> },
     // Stands below the query where there is no room for it.
     { id: 'index', title: t('index'), isExtra: true, render: (query) => <IndexFor query={query} /> },
@@ -51,14 +50,14 @@ export function SlowQueries() {
     <Table
       label={t('slowQueries')}
       columns={columns}
-      rows={data.queries}
+      rows={data.queries.flatMap(({ query, suggestedIndexes }) => (query ? { ...query, suggestedIndexes } : []))}
       rowKey={({ collection, operation, form, sort }) => `${collection} ${operation} ${form} ${sort}`}
       empty={<Quiet icon={Gauge}>{t('noSlowQueries')}</Quiet>}
     />
   );
 }
 
-function Form({ query }: { query: SlowQuery }) {
+function Form({ query }: { query: AdvisedRow }) {
   const { collection, operation, form, sort } = query;
   return (
     <div className={styles.query}>

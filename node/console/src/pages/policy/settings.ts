@@ -9,6 +9,7 @@ export const GROUPS = [
   'signIn',
   'servers',
   'files',
+  'database',
   'workers',
   'triggers',
   'traces',
@@ -25,7 +26,8 @@ export function groupOf(name: string): Group {
   if (name.startsWith('sign_') || name === 'anonymous_idle_days') return 'signIn';
   if (name === 'appsecret_access') return 'servers';
   if (name === 'unsigned_file_urls' || name === 'files_url') return 'files';
-  if (name === 'shared_workers') return 'workers';
+  if (name === 'auto_indexes') return 'database';
+  if (name === 'shared_workers' || name === 'hold_connections') return 'workers';
   if (name === 'triggers' || name === 'outside_calls' || name === 'strict_callbacks') return 'triggers';
   if (name === 'traces' || name === 'trace_payloads') return 'traces';
   if (name === 'prefix_redirects' || name === 'infer_csv_types') return 'compatibility';

@@ -16,7 +16,9 @@ fn migrate(files: &[(&str, &str)]) -> (Value, Report) {
     let file: Value = serde_json::from_str(&project.read("yunbase.json")).unwrap();
     let mut rules = file["policy"].as_object().unwrap().clone();
     assert_eq!(rules.remove("shared_workers"), Some(json!(true)));
+    assert_eq!(rules.remove("auto_indexes"), Some(json!(true)));
     assert_eq!(rules.remove("strict_callbacks"), Some(json!(true)));
+    assert_eq!(rules.remove("hold_connections"), Some(json!(true)));
     assert_eq!(rules.remove("env.result_bytes"), Some(json!("4GiB")));
     assert_eq!(rules.remove("prefix_redirects"), Some(json!(true)));
     assert!(rules.remove("invoke_default").is_some());

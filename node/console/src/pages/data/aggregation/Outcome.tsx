@@ -12,7 +12,6 @@ import { Skeleton } from '@/ui/Progress';
 import { saveFile } from '@/ui/saveFile';
 import { ValueTree } from '@/ui/ValueTree';
 import { stringifyJson } from '@/values/json';
-import { neededIndexOfPipeline } from '@/values/neededIndex';
 import { toText } from '@/values/text';
 import { decode, type Value } from '@/values/value';
 import { ExplainedPlan } from '../explain';
@@ -102,5 +101,5 @@ function Cost({ collection, pipeline }: AskedProps) {
   const { data, error, refetch } = useExplain(operation, true);
   if (error) return <ErrorNote error={error} onRetry={refetch} />;
   if (!data) return <Skeleton lines={4} />;
-  return <ExplainedPlan explained={data} collection={collection} needed={neededIndexOfPipeline(pipeline)} />;
+  return <ExplainedPlan explained={data} />;
 }

@@ -1,9 +1,9 @@
 // Collections as `listCollections` describes them.
 import type { BsonDocument } from '@/api/types';
 import { at, dateMs, decode, type Value } from '@/values/value';
-import { textAt } from '../indexes/answers';
+import { itemsAt, textAt } from '../indexes/answers';
 
-/** The automatic index on `_openid` is not counted, like the one on `_id`. */
+/** The built-in index on `_openid` is not counted, like the one on `_id`. */
 const isCreated = (index: Value) => textAt(index, 'name') !== '_openid_1' || textAt(index, 'sparse') !== 'true';
 
 /** What end users may do with a collection, by the names of the CloudBase clients. */
@@ -33,12 +33,11 @@ export function collectionOf(described: BsonDocument): Collection {
     const found = at(value, path);
     return found && 'text' in found ? found.text : '';
   };
-  const indexes = at(value, 'indexes');
   return {
     name: text('name'),
     documents: Number(text('count')),
     bytes: Number(text('size')),
-    indexes: indexes?.type === 'array' ? indexes.items.filter(isCreated).length : 0,
+    indexes: itemsAt(value, 'indexes').filter(isCreated).length + itemsAt(value, 'automaticIndexes').length,
     indexBytes: Number(text('indexSizeEstimate')),
     createdAtMs: dateMs(text('createdAt')) || 0,
     // Nobody but its creator may see a document as long as nobody has said anything else.

@@ -6,29 +6,33 @@ import { usePlace } from '@/app/place';
 import { Button } from '@/ui/Button';
 import { Note } from '@/ui/notes';
 import { Text } from '@/ui/Text';
-import type { NeededField } from '@/values/neededIndex';
+import type { NeededField } from '@/values/indexFields';
 import { CreateIndex } from '../indexes/CreateIndex';
-import { beginsWith, describeIndex } from '../indexes/describe';
+import { indexesOf } from '../indexes/describe';
 import { FieldList } from '../indexes/IndexCells';
 
-/** The index that would serve a query, with a button that shows it and then creates it; nothing when there is one. */
-export function NeededIndex({ collection, fields }: { collection: string; fields: readonly NeededField[] }) {
+const EVERY_MS = 5_000;
+
+/** The indexes of a collection that no plan can use yet. */
+export function IndexBuilds({ collection }: { collection: string }) {
   const { t } = useTranslation('dataTools');
   const { env } = usePlace();
+  const { data } = useDatabase(env, 'listCollections', {}, { everyMs: EVERY_MS });
+  const unready = indexesOf(data?.documents, collection)?.filter(({ state }) => state !== 'ready');
+  return unready?.map(({ name, state }) => (
+    <Note key={name}>
+      <span>
+        {t(state === 'building' ? 'explain.indexBuilding' : 'explain.indexFailed')} <Text code>{name}</Text>
+      </span>
+    </Note>
+  ));
+}
+
+/** A suggested index, with a button that shows it and then creates it. */
+export function NeededIndex({ collection, fields }: { collection: string; fields: readonly NeededField[] }) {
+  const { t } = useTranslation('dataTools');
   const { whyNot } = useAccess();
   const [isOpen, setOpen] = useState(false);
-  const { data } = useDatabase(env, 'listIndexes', { collection });
-  const present = data?.documents.map(describeIndex).find((index) => beginsWith(index.fields, fields));
-  if (!data || !fields.length || present?.state === 'ready') return null;
-  if (present) {
-    return (
-      <Note>
-        <span>
-          {t(present.state === 'building' ? 'explain.indexBuilding' : 'explain.indexFailed')} <Text code>{present.name}</Text>
-        </span>
-      </Note>
-    );
-  }
   return (
     <>
       <Note
@@ -38,7 +42,9 @@ export function NeededIndex({ collection, fields }: { collection: string; fields
           </Button>
         }
       >
-        <span>{t('explain.needs')}</span>
+        <span>
+          {t('explain.needs')} <Text code>{collection}</Text>
+        </span>
         <FieldList fields={fields} />
       </Note>
       {isOpen && <CreateIndex collection={collection} fields={fields} onClose={() => setOpen(false)} />}

@@ -7,11 +7,10 @@ import { CopyAs } from '@/ui/Copy';
 import { useFormat } from '@/ui/format';
 import { ErrorNote } from '@/ui/notes';
 import { Skeleton } from '@/ui/Progress';
-import { type NeededField, neededIndex } from '@/values/neededIndex';
 import styles from './explain.module.css';
-import { NeededIndex } from './NeededIndex';
+import { IndexBuilds, NeededIndex } from './NeededIndex';
 import { OtherPlans, PlanTree } from './PlanTree';
-import { judge } from './plan';
+import { judge, missingGeoPath } from './plan';
 import { type Explained, useExplain } from './useExplain';
 
 export interface ExplainPanelProps {
@@ -26,7 +25,7 @@ export function ExplainPanel({ collection, find }: ExplainPanelProps) {
   const { env } = usePlace();
   const operation = { find: { ...find, collection } };
   const { data, error, refetch, isFetching } = useExplain(operation);
-  const needed = neededIndex(find.filter, find.sort);
+  const geoPath = error && missingGeoPath(error.message);
   return (
     <div className={styles.panel}>
       <div className={styles.tools}>
@@ -35,24 +34,17 @@ export function ExplainPanel({ collection, find }: ExplainPanelProps) {
         </Button>
         <CopyAs of={{ method: 'Data/Execute', request: { env, explain: operation } }} />
       </div>
-      {/* A query for what is near does not even begin without its index. */}
       {error && <ErrorNote error={error} onRetry={refetch} />}
-      {error && <NeededIndex collection={collection} fields={needed} />}
+      {geoPath && <NeededIndex collection={collection} fields={[{ path: geoPath, geo: true }]} />}
+      <IndexBuilds collection={collection} />
       {!data && !error && <Skeleton lines={4} />}
-      {data && <ExplainedPlan explained={data} collection={collection} needed={needed} />}
+      {data && <ExplainedPlan explained={data} />}
     </div>
   );
 }
 
-export interface ExplainedPlanProps {
-  explained: Explained;
-  collection: string;
-  /** What an index for it would have; see `neededIndex`. */
-  needed: readonly NeededField[];
-}
-
 /** A plan with what to think of it. */
-export function ExplainedPlan({ explained: { plan, ms }, collection, needed }: ExplainedPlanProps) {
+export function ExplainedPlan({ explained: { plan, ms } }: { explained: Explained }) {
   const { t } = useTranslation('dataTools');
   const { number, duration, bytes } = useFormat();
   const verdict = judge(plan);
@@ -61,9 +53,11 @@ export function ExplainedPlan({ explained: { plan, ms }, collection, needed }: E
     <>
       <div>
         <p className={styles.summary}>{t('explain.summary', { ...counts, time: duration(ms) })}</p>
-        <p className={styles.verdict}>{t(`explain.verdicts.${verdict}`)}</p>
+        {(verdict !== 'good' || !plan.suggested.length) && <p className={styles.verdict}>{t(`explain.verdicts.${verdict}`)}</p>}
       </div>
-      {verdict !== 'good' && <NeededIndex collection={collection} fields={needed} />}
+      {plan.suggested.map((index) => (
+        <NeededIndex key={JSON.stringify(index)} {...index} />
+      ))}
       <PlanTree plan={plan} />
       {plan.spilledBytes > 0 && <p>{t('explain.spilled', { size: bytes(plan.spilledBytes) })}</p>}
       <OtherPlans others={plan.others} />

@@ -1,8 +1,10 @@
 // How the database has carried out a query, as steps from the result back to where its documents come from.
 
 import type { BsonDocument } from '@/api/types';
+import type { NeededField } from '@/values/indexFields';
 import { decode, type Value } from '@/values/value';
 import { itemsAt, numberAt, textAt } from '../indexes/answers';
+import { fieldsOf } from '../indexes/describe';
 
 /** Where documents come from. */
 export type AccessKind = 'nothing' | 'ids' | 'collection' | 'idRange' | 'count' | 'sample' | (typeof BY_INDEX)[number];
@@ -41,6 +43,8 @@ export interface Plan {
   spilledBytes: number;
   /** Plans that seemed to cost more. */
   others: readonly Access[];
+  /** The indexes that the database suggests. That of a join is on another collection. */
+  suggested: readonly { collection: string; fields: readonly NeededField[] }[];
 }
 
 const KINDS: ReadonlyMap<string, AccessKind> = new Map([
@@ -108,8 +112,16 @@ export function readPlan(document: BsonDocument, isCounted = false): Plan {
     isSortedInMemory,
     spilledBytes: count('spilledBytes'),
     others: itemsAt(value, 'otherPlans').map(accessOf),
+    suggested: itemsAt(value, 'suggestedIndexes').map((index) => ({
+      collection: textAt(index, 'collection'),
+      fields: fieldsOf(index),
+    })),
   };
 }
+
+/** A query by distance has no plan without its index; its error names the field. */
+export const missingGeoPath = (message: string): string | undefined =>
+  /needs a 2dsphere index on '(.+?)' that is ready/.exec(message)?.[1];
 
 /** So many documents for each one that is returned are no waste yet: by an index, and without one. */
 const WASTE_FACTOR = 10;

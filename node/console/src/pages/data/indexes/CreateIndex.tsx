@@ -10,7 +10,7 @@ import { CopyAs } from '@/ui/Copy';
 import { Dialog } from '@/ui/Dialog';
 import { TextField } from '@/ui/fields';
 import { ErrorNote } from '@/ui/notes';
-import { indexName, type NeededField } from '@/values/neededIndex';
+import { indexName, type NeededField } from '@/values/indexFields';
 import { useSample } from '../useSample';
 import { createIndexOf, emptyDraft, problemOf } from './draft';
 import { FieldRows } from './FieldRows';

@@ -3,7 +3,7 @@ import { useTranslation } from 'react-i18next';
 import { Button, IconButton } from '@/ui/Button';
 import { ComboBox, type Suggestion } from '@/ui/ComboBox';
 import { Select } from '@/ui/fields';
-import { isTextPath, type NeededField, TEXT_PREFIX, withoutText } from '@/values/neededIndex';
+import { isTextPath, type NeededField, TEXT_PREFIX, withoutText } from '@/values/indexFields';
 import styles from './indexes.module.css';
 
 const ORDERS = ['ascending', 'descending', 'geo', 'text'] as const;

@@ -6,10 +6,10 @@ import { classes } from '@/ui/classes';
 import { useFormat } from '@/ui/format';
 import { Progress } from '@/ui/Progress';
 import { Text } from '@/ui/Text';
-import { isTextPath, type NeededField, withoutText } from '@/values/neededIndex';
+import { isTextPath, type NeededField, withoutText } from '@/values/indexFields';
 import { summary } from '@/values/text';
 import { BuildError } from './BuildError';
-import { coveredBy, type IndexInfo, isUnused } from './describe';
+import { coveredBy, type IndexInfo, isAutomatic, isUnused } from './describe';
 import { inUnits } from './draft';
 import styles from './indexes.module.css';
 
@@ -38,11 +38,17 @@ export function FieldList({ fields }: { fields: readonly NeededField[] }) {
 }
 
 /** What it is called, and below that its fields: the name need not tell them. */
-export function NameCell({ index: { name, fields } }: { index: IndexInfo }) {
+export function NameCell({ index: { name, fields, cause } }: { index: IndexInfo }) {
+  const { t } = useTranslation('dataTools');
   return (
     <div className={styles.name}>
       <Text code>{name}</Text>
       <FieldList fields={fields} />
+      {cause !== undefined && (
+        <span className={styles.partial}>
+          {t('indexes.cause')} <Text code>{cause}</Text>
+        </span>
+      )}
     </div>
   );
 }
@@ -53,6 +59,7 @@ export function OptionBadges({ index }: { index: IndexInfo }) {
   const life = index.expireAfterSeconds === undefined ? undefined : inUnits(index.expireAfterSeconds);
   return (
     <span className={styles.badges}>
+      {isAutomatic(index) && <Badge>{t('indexes.automatic')}</Badge>}
       {index.isUnique && <Badge>{t('indexes.unique')}</Badge>}
       {index.isSparse && <Badge>{t('indexes.sparse')}</Badge>}
       {life && <Badge>{t('indexes.expires', { amount: number(life.amount), unit: t(`indexes.units.${life.unit}`) })}</Badge>}

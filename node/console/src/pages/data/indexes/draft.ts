@@ -1,6 +1,6 @@
 // An index while somebody puts it together.
 import type { CreateIndex } from '@/api/types';
-import { indexName, isTextPath, type NeededField, withoutText } from '@/values/neededIndex';
+import { indexName, isTextPath, type NeededField, withoutText } from '@/values/indexFields';
 import { storedFilterFromText } from '@/values/parse';
 import { encodeDocument, type Value } from '@/values/value';
 

@@ -17,11 +17,11 @@ import { useFormat } from '@/ui/format';
 import { EmptyState, ErrorNote } from '@/ui/notes';
 import { Skeleton } from '@/ui/Progress';
 import { Table, type TableColumn } from '@/ui/Table';
-import { readFields } from '@/values/neededIndex';
+import { readFields } from '@/values/indexFields';
 import tab from '../tools.module.css';
 import { CreateIndex } from './CreateIndex';
-import { describeIndex, type IndexInfo, isAutomatic } from './describe';
-import { NameCell, OptionBadges, StateCell } from './IndexCells';
+import { beginsWith, describeIndex, type IndexInfo, indexesOf, isAutomatic, isBuiltIn } from './describe';
+import { FieldList, NameCell, OptionBadges, StateCell } from './IndexCells';
 
 /** A build is followed closely, the rest may be a little old. */
 const BUILDING_MS = 1_000;
@@ -42,8 +42,13 @@ export default function IndexesTab({ collection }: { collection: string }) {
   const [everyMs, setEveryMs] = useState(READY_MS);
   const request = { collection };
   const { data, error, refetch } = useDatabase(env, 'listIndexes', request, { everyMs });
-  const indexes = useMemo(() => data?.documents.map(describeIndex).filter((index) => !isAutomatic(index)), [data]);
-  const wantedMs = indexes?.some(({ state }) => state === 'building') ? BUILDING_MS : READY_MS;
+  const declared = data?.documents.map(describeIndex).filter((index) => !isBuiltIn(index));
+  const collections = useDatabase(env, 'listCollections', {}, { everyMs: READY_MS }).data?.documents;
+  const indexes = declared?.concat(indexesOf(collections, collection, ['automaticIndexes']) ?? []);
+  const declined = indexesOf(collections, collection, ['declinedIndexes'])?.filter(
+    ({ fields }) => !declared?.some((index) => beginsWith(index.fields, fields)),
+  );
+  const wantedMs = declared?.some(({ state }) => state === 'building') ? BUILDING_MS : READY_MS;
   if (wantedMs !== everyMs) setEveryMs(wantedMs);
 
   const reason = whyNot('schema.change');
@@ -70,6 +75,12 @@ export default function IndexesTab({ collection }: { collection: string }) {
       {error && <ErrorNote error={error} onRetry={refetch} />}
       {!indexes && !error && <Skeleton />}
       {indexes && <IndexTable collection={collection} indexes={indexes} whyNotDrop={reason} onDrop={setDropped} />}
+      {declined?.map(({ fields }) => (
+        <div key={JSON.stringify(fields)} className={tab.hint}>
+          {t('indexes.declined')}
+          <FieldList fields={fields} />
+        </div>
+      ))}
       {(isOpen || (proposed && !reason)) && <CreateIndex collection={collection} fields={proposed} onClose={close} />}
       {dropped && <DropIndex collection={collection} index={dropped} onClose={() => setDropped(undefined)} />}
     </div>
@@ -145,7 +156,7 @@ function DropIndex({ collection, index, onClose }: { collection: string; index: 
         ...(index.isUnique ? [t('indexes.lossUnique')] : []),
         ...(index.expireAfterSeconds === undefined ? [] : [t('indexes.lossExpiry')]),
       ]}
-      remedy={t('indexes.dropRemedy')}
+      remedy={t(isAutomatic(index) ? 'indexes.dropAutomatic' : 'indexes.dropRemedy')}
       action={t('indexes.dropAction')}
       onConfirm={() => drop.mutateAsync()}
     />

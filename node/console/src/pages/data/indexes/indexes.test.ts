@@ -27,6 +27,12 @@ test('an index is read with its options', () => {
   expect(described('places', [['where', '2dsphere']]).fields).toEqual([{ path: 'where', geo: true }]);
 });
 
+test('the owner is not told to drop an automatic index, or to rely on one', () => {
+  const all = [described('auto_a_1', [['a', 1]], { cause: 'count {"a":"?"}' }), described('a_1', [['a', 1]])];
+  expect(all.map((index) => coveredBy(index, all))).toEqual([undefined, undefined]);
+  expect(all.map(isUnused)).toEqual([false, true]);
+});
+
 test('an order can be read from both ends', () => {
   const fields = [{ path: 'a' }, { path: 'b', descending: true }, { path: 'c' }];
   expect(beginsWith(fields, [{ path: 'a' }, { path: 'b', descending: true }])).toBe(true);

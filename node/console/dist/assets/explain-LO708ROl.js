@@ -1,0 +1,1 @@
+export{t as ExplainPanel}from"./explain-DKt4_B6V.js";
