@@ -114,8 +114,10 @@ enum Over {
 }
 
 /// What comes before the event of a call: a byte of flags (`js/holds.js`), two lengths, then the identity and the context.
-fn head(invocation: &Invocation, timers: Timers, may_reuse: bool) -> Vec<u8> {
-    let flags = [u8::from(timers.was_late) | (u8::from(may_reuse) << 1)];
+fn head(job: &Job, invocation: &Invocation, timers: Timers, may_reuse: bool) -> Vec<u8> {
+    let flags = [u8::from(timers.was_late)
+        | (u8::from(may_reuse) << 1)
+        | (u8::from(job.holds_connections) << 2)];
     let identity = serde_json::to_vec(&invocation.identity).unwrap_or_default();
     let length = |bytes: &[u8]| u32::try_from(bytes.len()).unwrap_or(u32::MAX).to_le_bytes();
     let lengths = [length(&identity), length(&invocation.context)].concat();
@@ -469,7 +471,7 @@ impl Worker {
                 job.answer(Ok(Completion::default()));
                 continue;
             };
-            let head = head(invocation, place.timers(), true);
+            let head = head(&job, invocation, place.timers(), true);
             let event = invocation.event.clone();
             let taken = Instant::now();
             self.answered.until = Some(taken + version.timeout);

@@ -47,6 +47,16 @@ test.before(async () => {
   harness.cli('policy', 'set', 'shared_workers=true');
   harness.cli('deploy', folderWith(harness, {
     alone: generated({ sharedWorker: false }), shared: generated(), neighbour: generated(), who: { main: async () => process.env.WX_OPENID },
+    pooled: {
+      preamble: `const pool = require('mysql2/promise').createPool(${JSON.stringify(servers.mysql)}); let calls = 0;`,
+      main: `async ({ awaits }) => {
+        if (awaits) await Promise.all([pool.query('SLEEP 1'), pool.query('SLEEP 2')]);
+        else pool.query('SLEEP 5000');
+        return ++calls;
+      }`,
+      packages: ['mysql2'],
+      config: { timeout: 2 },
+    },
   }));
   await harness.db().createCollection('readings');
   while (users.length < USERS) users.push(await newWechatUser());
@@ -68,6 +78,16 @@ async function mistakesOf(seed, functions) {
   await readings().remove();
   return wrong(stored);
 }
+
+test('with `hold_connections`, a pool is reused after awaited queries, and not after another', async (t) => {
+  harness.cli('policy', 'set', 'hold_connections=true');
+  t.after(() => harness.cli('policy', 'unset', 'hold_connections'));
+  const counts = [];
+  for (const awaits of [true, true, false]) counts.push(await harness.call('pooled', { awaits }));
+  assert.deepEqual(counts, [1, 2, 3]);
+  await until(() => /time limit of 2000 ms/.test(JSON.stringify(harness.rows('fn', 'logs', 'pooled'))), { intervalMs: 500, description: 'the log has the warning' });
+  assert.equal(await harness.call('pooled', { awaits: true }), 1);
+});
 
 test.describe('generated functions', { concurrency: true }, () => {
   for (const [where, functions] of [['a shared worker', ['shared', 'neighbour']], ['its own processes', ['alone']]]) {

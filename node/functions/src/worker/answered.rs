@@ -60,6 +60,15 @@ impl Answered {
         self.calls.push_back(call);
     }
 
+    /// Makes room for the next call without dropping one that `is_held`, which may still print.
+    pub(super) fn make_room(&mut self, is_held: impl Fn(u32) -> bool) {
+        if self.calls.len() >= ANSWERED_MAX
+            && let Some(at) = self.calls.iter().position(|call| !is_held(call.id))
+        {
+            self.calls.remove(at);
+        }
+    }
+
     /// Where the output of a call goes, if it is still known.
     pub(super) fn output(&mut self, id: u32) -> Option<&mut Output> {
         let call = self.calls.iter_mut().rfind(|call| call.id == id)?;

@@ -292,7 +292,7 @@ impl Session<'_> {
         if let Some(invocation) = &entry.job.invocation {
             let timers = self.seat.findings().timers(&entry.version);
             let may_reuse = self.room_for(&entry) == Some(Room::Reused);
-            first.extend(head(invocation, timers, may_reuse));
+            first.extend(head(&entry.job, invocation, timers, may_reuse));
             event = &invocation.event;
         }
         self.worker.activity().called(entry.job.arrived);
@@ -388,6 +388,8 @@ impl Session<'_> {
             is_repeatable: is_settled && result.is_ok(),
             computed: computed - std::mem::replace(&mut self.computed, computed),
         };
+        let is_held = |id| self.holds.version_of(id).is_some();
+        self.worker.answered.make_room(is_held);
         self.worker.conclude(id, call, result);
     }
 
@@ -402,6 +404,15 @@ impl Session<'_> {
                     let timer = timer.filter(|left| !findings.timers(&known.version).needs(*left));
                     let due = timer.map(|left| Instant::now() + left);
                     known.calls += usize::from(self.holds.insert(id, number, due));
+                }
+            }
+            HoldMessage::HeldAgain(number) => {
+                // The limit bounds what a function can make the node remember.
+                if let Some(known) = self.versions.get_mut(number)
+                    && known.calls < VERSION_CALLS_MAX
+                    && self.holds.version_of(id).is_none()
+                {
+                    known.calls += usize::from(self.holds.insert(id, number, None));
                 }
             }
             HoldMessage::Released => {

@@ -13,7 +13,7 @@ use moka::sync::Cache;
 use tokio::sync::watch;
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::lenient_json;
-use yunbase_base::policy::names::SHARED_WORKERS;
+use yunbase_base::policy::names::{HOLD_CONNECTIONS, SHARED_WORKERS};
 use yunbase_functions::Runner;
 use yunbase_functions::package::settings::{OVERRIDES_FILE, SHARED_WORKER, shared_worker};
 
@@ -87,7 +87,9 @@ impl Sharing {
 
     /// The handle with which to call or load a version. Its package must be ready.
     pub(crate) async fn runner(&self, runner: &Runner, env: &str, runnable: &Runnable) -> Runner {
-        runner.sharing(self.group(env, runnable).await.as_deref())
+        let runner = runner.sharing(self.group(env, runnable).await.as_deref());
+        let policy = self.0.map.policy(env);
+        runner.holding_connections(policy.is_some_and(|policy| policy.allows(HOLD_CONNECTIONS)))
     }
 
     /// Unlike most switches, it is off without a policy.

@@ -5,6 +5,7 @@
  *
  * The protocol of a connection is unknown, so messages are counted: it works for the call that sent the last one, and holds that
  * call's instance until a reply has come. Where a callback could also be another call's, it runs without a user.
+ * With the policy setting `hold_connections`, `replies.js` holds the instance for longer.
  */
 const { ChildProcess } = require('node:child_process');
 const { syncBuiltinESMExports } = require('node:module');
@@ -12,7 +13,9 @@ const { Socket } = require('node:net');
 const timers = require('node:timers');
 const { Worker } = require('node:worker_threads');
 const holds = require('./holds');
+const replies = require('./replies');
 const requests = require('./requests');
+const waiters = require('./waiters');
 
 /** @type {(name: string) => any} These modules have no types. */
 const load = require;
@@ -27,6 +30,7 @@ const frames = load('./frames');
  * @property {Call} [call] The last one that sent a message.
  * @property {number} until The end of its time limit.
  * @property {number} [sentAt]
+ * @property {boolean} [hasMessages] Something has been sent, at any time.
  * @property {boolean} [hasReplied] Something has arrived, at any time.
  * @property {boolean} [isWriteOnly] Nothing had arrived when a second call used it.
  * @property {boolean} [wasSilent] Since something last arrived, a message has had no reply for `REPLY_MS`.
@@ -60,12 +64,21 @@ const isOfAgent = (socket) => socket.listenerCount('agentRemove') > 0;
 /** @param {any} connection */
 const hasEnded = (connection) => connection.destroyed || connection.threadId === -1 || connection._closesGot >= connection._closesNeeded;
 
+/** @param {any} connection */
+const isHttp = (connection) => Boolean(connection._httpMessage) || isOfAgent(connection);
+
+/** A child process that takes one message after another is not expected to end. @param {any} child @param {Exchange} exchange */
+const isServer = (child, { hasMessages }) => hasMessages && (child.connected || child.stdin?.writable);
+
 /** @param {any} connection @param {Exchange} exchange @returns {import('./holds').Work} */
 const workOf = (connection, exchange) => (call, now) => {
   if (hasEnded(connection) || exchanges.get(connection) !== exchange) return ENDED;
-  if ((exchange.call ?? call) !== call || unreferenced.has(connection) || connection._httpMessage || isOfAgent(connection)) return NONE;
-  const since = exchange.sentAt ?? now;
-  const awaitsEnd = exchange.call && connection instanceof ChildProcess && connection.listenerCount('close') > 0;
+  if (unreferenced.has(connection) || isHttp(connection)) return NONE;
+  if (replies.mayReply(connection, call)) return replies.isOfFetch(connection) ? IN_PROGRESS : holds.forConnection(call);
+  if ((exchange.call ?? call) !== call) return NONE;
+  const [since, isStrict] = [exchange.sentAt ?? now, holds.holdsConnections(call)];
+  const awaitsEnd = exchange.call && connection instanceof ChildProcess && connection.listenerCount('close') > 0 && !(isStrict && isServer(connection, exchange));
+  if (isStrict && (awaitsEnd || connection.connecting || connection.secureConnecting)) return holds.forConnection(call);
   if (!(exchange.awaitsReply || awaitsEnd || connection.connecting || connection.secureConnecting)) {
     if (exchange.idleAt && exchange.unanswered > 0 && !exchange.miscounts) {
       if (now < Math.min(exchange.idleAt, call.until)) return IN_PROGRESS;
@@ -88,31 +101,45 @@ function use(connection) {
   if (exchange === undefined || exchange.scope !== scope) {
     exchange = { scope, call: undefined, until: now + scope.timeLimitMs, unanswered: 0, awaitsReply: false, quietAt: 0, sharedUntil: 0 };
     exchanges.set(connection, exchange);
-    if (scope.isOneAtATime && scope.timeLimitMs > 0) scope.connections.set(connection, workOf(connection, exchange));
+    scope.connections.delete(connection);
     // TLS has taken over that socket.
     exchanges.delete(connection._parent);
   }
+  if (scope.isOneAtATime && scope.timeLimitMs > 0 && !scope.connections.has(connection)) scope.connections.set(connection, workOf(connection, exchange));
   exchange.sentAt = now;
   const call = context.withoutUserOf ? undefined : calls.current();
   if (call === undefined || call === exchange.call) return exchange;
   if (exchange.call && (exchange.unanswered > 0 || exchange.quietAt > now)) exchange.sharedUntil = Math.max(exchange.sharedUntil, exchange.until);
+  // A reply can also come after the time limit.
+  if (holds.holdsConnections(exchange.call) && exchange.unanswered > 0 && !replies.isOfFetch(connection)) exchange.sharedUntil = Infinity;
   exchange.isWriteOnly = exchange.call !== undefined && exchange.awaitsReply && !exchange.hasReplied;
   return Object.assign(exchange, { call, until: call.until, unanswered: 0, quietAt: 0, idleAt: 0 });
 }
 
-/** @param {any} connection */
-function noteSent(connection) {
-  if (isInInterval || connection._httpMessage || connection.server || frames.isChannel(connection)) return;
-  const exchange = use(childOfPipe.get(connection) ?? connection);
-  // Node.js repeats such a write when the socket has connected.
-  if (!connection.connecting) exchange.unanswered += 1;
-  exchange.awaitsReply = true;
+/** @param {Socket} socket */
+function noteOpened(socket) {
+  use(socket);
+  replies.noteOpened(socket);
 }
 
-/** @param {object} connection */
-function noteReceived(connection) {
-  const exchange = exchanges.get(childOfPipe.get(connection) ?? connection);
+/** @param {any} stream @param {unknown} [data] */
+function noteSent(stream, data) {
+  if (stream._httpMessage || stream.server || frames.isChannel(stream)) return;
+  const connection = childOfPipe.get(stream) ?? stream;
+  if (isInInterval) return replies.noteHeartbeat(connection);
+  if (replies.noteSent(connection, data)) return void exchanges.get(connection)?.scope.connections.delete(connection);
+  const exchange = use(connection);
+  // Node.js repeats such a write when the socket has connected.
+  if (!stream.connecting) exchange.unanswered += 1;
+  [exchange.awaitsReply, exchange.hasMessages] = [true, true];
+}
+
+/** @param {object} stream @param {unknown} [data] `null` at its end. */
+function noteReceived(stream, data) {
+  const connection = childOfPipe.get(stream) ?? stream;
+  const exchange = exchanges.get(connection);
   if (exchange === undefined) return;
+  if (data !== null) replies.noteReceived(connection, unreferenced.has(connection) || isHttp(connection));
   exchange.unanswered = Math.max(0, exchange.unanswered - 1);
   [exchange.awaitsReply, exchange.hasReplied, exchange.wasSilent] = [false, true, false];
   // A handler that waits for a reply returns only when it has all of it. Otherwise more may follow.
@@ -120,12 +147,23 @@ function noteReceived(connection) {
   const isUnawaited = call !== undefined && (call.due !== undefined || (call.flags & HOLDS_INTERVALS) !== 0);
   exchange.quietAt = isUnawaited || unanswered > 0 ? now + QUIET_MS : 0;
   exchange.idleAt = isUnawaited ? now + REPLY_MS : 0;
+  if (call && unanswered > 0 && !isUnawaited && holds.holdsConnections(call)) waiters.ifTurnSettles(call, () => (exchange.quietAt = 0));
   // If a request follows, the node learns that this function's replies are worth waiting for.
   if (call?.due !== undefined) call.waitingSince ??= now;
 }
 
 /** A process or thread that a call starts is expected to send something. @param {object} connection */
-const noteStarted = (connection) => void (use(connection).awaitsReply = calls.current() !== undefined);
+function noteStarted(connection) {
+  use(connection).awaitsReply = calls.current() !== undefined;
+  if (calls.context() !== calls.context().scope.outside) replies.noteSent(connection);
+}
+
+/** A call's handler is about to run. @param {Call} call */
+function noteCall(call) {
+  if (!holds.holdsConnections(call)) return;
+  const needsWaiters = (/** @type {any} */ connection) => !isHttp(connection) && !replies.isOfFetch(connection);
+  if (call.isFirst || [...call.scope.connections.keys()].some(needsWaiters)) waiters.watchFromStart(call);
+}
 
 /** @param {any} connection */
 function contextOf(connection) {
@@ -148,12 +186,12 @@ function bindEvents(prototype, choose) {
   };
 }
 
-/** Calls `note` before a method. @param {any} owner @param {string} name @param {(self: any) => unknown} note */
+/** Calls `note` before a method. @param {any} owner @param {string} name @param {(self: any, first: unknown, second: unknown) => unknown} note */
 function observe(owner, name, note) {
   const original = owner[name];
   /** @param {unknown[]} values */
   owner[name] = function observed(...values) {
-    note(this);
+    note(this, values[0], values[1]);
     return Reflect.apply(original, this, values);
   };
 }
@@ -162,8 +200,8 @@ function observe(owner, name, note) {
 const contextOfEnd = (connection) => (calls.context().scope.isOneAtATime ? exchanges.get(connection)?.call : undefined);
 
 function trackSockets() {
-  observe(Socket.prototype, 'connect', use);
-  observe(Socket.prototype, '_writeGeneric', noteSent);
+  observe(Socket.prototype, 'connect', noteOpened);
+  observe(Socket.prototype, '_writeGeneric', (socket, _isList, data) => noteSent(socket, data));
   observe(Socket.prototype, 'push', noteReceived);
   bindEvents(Socket.prototype, (socket, name) => {
     if (name === 'newListener' || name === 'removeListener' || frames.isChannel(socket)) return undefined;
@@ -171,7 +209,10 @@ function trackSockets() {
     if (name === 'close') exchange?.scope.connections.delete(socket);
     if (socket._httpMessage) return requests.contextOf(socket._httpMessage);
     if (isOfAgent(socket)) return undefined;
-    if (exchange && (name === 'connect' || name === 'secureConnect')) exchange.quietAt = calls.uptimeMs() + QUIET_MS;
+    if (exchange && (name === 'connect' || name === 'secureConnect')) {
+      exchange.quietAt = calls.uptimeMs() + QUIET_MS;
+      replies.noteConnected(socket);
+    }
     const child = childOfPipe.get(socket);
     return child && name !== 'data' ? contextOfEnd(child) : contextOf(socket);
   });
@@ -225,6 +266,7 @@ function guardIntervals() {
 }
 
 function start() {
+  replies.start();
   trackSockets();
   trackProcessesAndThreads();
   for (const { prototype } of [Socket, ChildProcess, Worker]) {
@@ -244,4 +286,4 @@ const isUnreferenced = (socket) => unreferenced.has(socket);
 /** Such an interval is work of its call, like a timeout. @param {object} timer */
 const isPoll = (timer) => polls.has(timer);
 
-module.exports = { isOfAgent, isPoll, isUnreferenced, start, userOf };
+module.exports = { isOfAgent, isPoll, isUnreferenced, noteCall, start, userOf };

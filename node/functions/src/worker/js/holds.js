@@ -7,6 +7,7 @@
  * instance that has only the second kind. `work.js`, `requests.js` and `connections.js` find the work.
  */
 const { afterTurn, withoutTracking } = require('./loop');
+const waiters = require('./waiters');
 
 /** @type {(name: string) => any} These modules have no types. */
 const load = require;
@@ -28,6 +29,7 @@ const frames = load('./frames');
  * @property {{number: number}} [version]
  * @property {() => void} [onEnter] Its code is about to run.
  * @property {(isReusable: boolean) => void} [onRelease]
+ * @property {() => void} [onHoldAgain]
  */
 
 /**
@@ -45,6 +47,9 @@ const frames = load('./frames');
  * @property {number} [due] While it is held: `IN_PROGRESS`, or the time for which it waits.
  * @property {number} [waitingSince] When it began to have no work in progress.
  * @property {boolean} [isCheckDue]
+ * @property {boolean} [isReleased] It has been answered, and is not held.
+ * @property {boolean} [hasConnection] At the last check, a connection could still reply to it.
+ * @property {boolean} [isLast] Its process takes no further call.
  * @property {boolean} [wasDisplaced] A later call took its instance while it was held.
  * @property {boolean} isFirst Of its scope.
  * @property {boolean} [hasResumed] It has sent a request after a wait.
@@ -52,8 +57,8 @@ const frames = load('./frames');
  */
 
 const [IN_PROGRESS, NONE, ENDED] = [0, Infinity, -1];
-/** The flags of a call: its intervals hold its instance too; it may take an instance that only waits for a timer. */
-const [HOLDS_INTERVALS, MAY_REUSE] = [1, 2];
+/** The flags of a call: its intervals hold its instance too; it may take an instance that only waits for a timer; `hold_connections` is on. */
+const [HOLDS_INTERVALS, MAY_REUSE, HOLDS_CONNECTIONS] = [1, 2, 4];
 /** Most work is checked right after its callback. This finds the rest. */
 const CHECK_EVERY_MS = 25;
 /** A wait of this length that ends without a request suggests a forgotten timer. */
@@ -66,6 +71,8 @@ const FIRST_STEP_MS = 250;
 const PRUNE_AT_MIN = 64;
 const LATE_WARNING = 'a timer or callback of this call sent a request after a later call had begun, and may have used the module '
   + 'variables of that call; await this work, or keep the user in a local variable';
+const SETTING_ADVICE = '; for replies on connections, turn on the policy setting `hold_connections`';
+const WARN_LEVEL = 2;
 
 const { clearInterval, setInterval } = globalThis;
 
@@ -73,6 +80,20 @@ const { clearInterval, setInterval } = globalThis;
 const held = new Set();
 /** @type {NodeJS.Timeout | undefined} */
 let checker;
+
+/** @param {Call | undefined} call */
+const holdsConnections = (call) => call !== undefined && (call.flags & HOLDS_CONNECTIONS) !== 0 && call.scope.isOneAtATime;
+
+/** The result of `Work` for a connection that may still reply. @param {Call} call */
+function forConnection(call) {
+  call.hasConnection = true;
+  return IN_PROGRESS;
+}
+
+/** `console` no longer prints to the log of a call at its time limit. @param {Call} call */
+const warnOfConnection = (call) => frames.send(frames.LINE + WARN_LEVEL, call.id, 'this call did not await a reply of a connection, child process or '
+  + `thread, so its instance is occupied until the time limit of ${call.scope.timeLimitMs} ms and is not used again; await the reply, close the `
+  + 'connection, call unref() on it if no reply is needed, or turn off the policy setting `hold_connections`');
 
 /** @param {Map<unknown, Work> | undefined} all @param {Call} call @param {number} now */
 function earliest(all, call, now) {
@@ -89,6 +110,7 @@ function earliest(all, call, now) {
 function dueOf(call) {
   if (call.requests > 0) return IN_PROGRESS;
   const now = calls.uptimeMs();
+  call.hasConnection = false;
   const due = Math.min(earliest(call.work, call, now), earliest(call.scope.connections, call, now));
   if (due > call.until) return NONE;
   const isLoop = call.isFirst && call.hasResumed && now - (call.until - call.scope.timeLimitMs) > LOOP_AFTER_MS;
@@ -134,7 +156,7 @@ function noteRequest(isOfSdk) {
     if (call.wasLate || !(isOfSdk || call.wasDisplaced)) return;
     call.wasLate = true;
     report(call, { wasLate: true });
-    console.warn(LATE_WARNING);
+    console.warn(LATE_WARNING + (holdsConnections(call) ? '' : SETTING_ADVICE));
   } else if (call.waitingSince !== undefined && held.has(call)) {
     // Rounded, so that the node rarely has a new finding to store.
     report(call, { neededMs: FIRST_STEP_MS * Math.ceil((calls.uptimeMs() - call.waitingSince) / FIRST_STEP_MS) });
@@ -156,7 +178,8 @@ function hold(call, due) {
 
 /** @param {Call} call */
 function forget(call) {
-  [call.due, call.work] = [undefined, undefined];
+  [call.due, call.work, call.isReleased] = [undefined, undefined, true];
+  waiters.unwatch(call);
   if (held.delete(call)) frames.send(frames.RELEASED, call.id, '');
 }
 
@@ -172,7 +195,8 @@ function check(call) {
   if (call.scope.isEnded) return forget(call);
   const [due, now] = [dueOf(call), calls.uptimeMs()];
   if (due !== NONE && now < call.until) return hold(call, due);
-  if (!call.hasResumed && now - (call.waitingSince ?? now) >= FORGOTTEN_AFTER_MS) report(call, { areForgotten: true });
+  if (call.hasConnection) warnOfConnection(call);
+  else if (!call.hasResumed && now - (call.waitingSince ?? now) >= FORGOTTEN_AFTER_MS) report(call, { areForgotten: true });
   release(call, due !== IN_PROGRESS);
 }
 
@@ -211,6 +235,23 @@ function answer(call, isUrgent, send) {
   checkSoon(call);
 }
 
+/** Something has arrived for a call that has been answered. It is held again, unless a later call has begun. @param {Call} call */
+function resume(call) {
+  const { scope } = call;
+  if (!call.isReleased) return checkSoon(call);
+  if (call !== scope.latest || call.isLast || scope.isEnded || calls.uptimeMs() >= call.until) return;
+  if (scope.onHoldAgain) {
+    call.isReleased = false;
+    scope.onHoldAgain();
+    frames.send(frames.HELD_AGAIN, call.id, String(scope.version?.number));
+    return hold(call, IN_PROGRESS);
+  }
+  // The node counts this process as free. It lets a spoiled one finish its work.
+  call.isLast = true;
+  warnOfConnection(call);
+  frames.send(frames.SPOILED, 0, '');
+}
+
 /** A new call takes this scope. @param {Scope} scope */
 function displace({ latest }) {
   if (latest?.due === undefined) return;
@@ -231,4 +272,7 @@ function furthest(isCandidate) {
 
 const isEmpty = () => held.size === 0;
 
-module.exports = { ENDED, HOLDS_INTERVALS, IN_PROGRESS, MAY_REUSE, NONE, add, answer, checkSoon, displace, expected, furthest, isEmpty, noteRequest };
+module.exports = {
+  ENDED, HOLDS_INTERVALS, IN_PROGRESS, MAY_REUSE, NONE,
+  add, answer, checkSoon, displace, expected, forConnection, furthest, holdsConnections, isEmpty, noteRequest, resume,
+};

@@ -2,10 +2,11 @@
 // Finds the timers, file operations and jobs in the thread pool that a call has started, from the resources that Node.js reports.
 
 const { AsyncResource, asyncWrapProviders, createHook, executionAsyncResource } = require('node:async_hooks');
-const { isPoll } = require('./connections');
+const { isPoll, isUnreferenced } = require('./connections');
 const holds = require('./holds');
 const { find } = require('./intrinsics');
 const loop = require('./loop');
+const waiters = require('./waiters');
 
 /** @type {(name: string) => any} This module has no types. */
 const load = require;
@@ -37,8 +38,20 @@ function ofTimer(timer) {
   };
 }
 
+/** @type {(object: any, name: string) => any} A member that Node.js keeps under a symbol. */
+const hidden = (object, name) => object?.[find(Object.getOwnPropertySymbols(object), (symbol) => symbol.description === name) ?? ''];
+
 /** @param {any} handle @returns {any} The object through which a function uses it. */
-const ownerOf = (handle) => handle[find(Object.getOwnPropertySymbols(handle), (symbol) => symbol.description === 'owner_symbol') ?? ''];
+const ownerOf = (handle) => hidden(handle, 'owner_symbol');
+
+/** @param {object} handle @param {number} since @returns {Work} */
+const ofHttp2Stream = (handle, since) => (call, now) => {
+  const stream = ownerOf(handle);
+  if (stream?.destroyed !== false) return ENDED;
+  const isRead = stream.readableFlowing !== null || stream.readableLength === 0;
+  const mayReply = holds.holdsConnections(call) && isRead && !stream.closed && !isUnreferenced(hidden(stream.session, 'socket'));
+  return mayReply ? holds.forConnection(call) : holds.expected(since, call, now);
+};
 
 /** @param {string} type @param {any} resource @returns {Work | undefined} */
 function workOf(type, resource) {
@@ -51,25 +64,28 @@ function workOf(type, resource) {
   if (type === 'ZLIB') return () => (ownerOf(resource)?._handle !== resource ? ENDED : resource.buffer ? IN_PROGRESS : NONE);
   // A stream can stay open for later calls, and a resource of a native module need not call back at all.
   const since = calls.uptimeMs();
-  if (type === 'HTTP2STREAM') return (call, now) => (ownerOf(resource)?.destroyed === false ? holds.expected(since, call, now) : ENDED);
+  if (type === 'HTTP2STREAM') return ofHttp2Stream(resource, since);
   return type in asyncWrapProviders ? undefined : (call, now) => (called.has(resource) ? ENDED : holds.expected(since, call, now));
 }
 
 /** @type {(id: number, type: string, trigger: number, resource: object) => void} */
 function init(id, type, _trigger, resource) {
+  waiters.noteResource(type, resource);
   if (type === 'TickObject') return loop.countTick();
   // Older releases of Node.js also report promises.
   const call = type === 'Microtask' || type === 'PROMISE' || loop.isOwn() ? undefined : calls.current();
   if (call === undefined) return;
   call.hasOtherWork = true;
   // A timer that renews itself since the module was loaded is an interval.
-  if (call !== call.scope.latest || (type === 'Timeout' && calls.context() !== call)) return;
+  const isOfCall = holds.holdsConnections(call) ? calls.context() !== call.scope.outside : calls.context() === call;
+  if (call !== call.scope.latest || (type === 'Timeout' && !isOfCall)) return;
   const work = call.scope.isOneAtATime ? workOf(type, resource) : undefined;
   if (work) holds.add(call, id, work);
 }
 
 /** @param {number} id Of the resource whose callback is about to run. */
 function before(id) {
+  waiters.noteCallback();
   const context = calls.context();
   const { scope } = context;
   if (scope.version) scope.onEnter();

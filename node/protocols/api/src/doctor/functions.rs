@@ -173,7 +173,7 @@ fn of_late_timer(name: String) -> Issue {
     let problem = format!(
         "work that function `{name}` did not await ran during a later call, and may have used the module variables of that call"
     );
-    let fix = "await that work or clear its timer, and deploy again; the function's log has a warning in each affected call";
+    let fix = "await that work or clear its timer, and deploy again; for replies on connections, turn on the policy setting `hold_connections`; the function's log has a warning in each affected call";
     Issue::new("late_timer", problem, fix).about(name)
 }
 
