@@ -36,6 +36,8 @@ pub const FEATURE_LEVEL: u32 = 4;
 const INTERVAL: Duration = Duration::from_millis(250);
 const REVIEW_INTERVAL: Duration = Duration::from_secs(5);
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(5);
+/// Requests that are remembered until their index appears. One that the database has ignored never does.
+const REQUESTED_MAX: usize = 64;
 /// The shortest time between warnings that an index has no room.
 const WARNING_INTERVAL: Duration = Duration::from_secs(600);
 
@@ -57,6 +59,8 @@ pub struct Indexer {
 struct State {
     /// The automatic indexes that this node stores.
     indexes: Vec<Status>,
+    /// The indexes that this node has asked for and not yet seen, oldest first.
+    requested: Vec<Demand>,
     usage: Usage,
     /// The room of each node, asked for at most once a pass.
     rooms: Option<Vec<(u64, Room)>>,
@@ -119,6 +123,20 @@ impl Indexer {
         }
         self.router.recorder().waste.track(&indexes);
         state.usage.observe(&indexes, Instant::now());
+        state.requested.retain(|demand| {
+            let Some(index) = find(&indexes, demand) else {
+                return true;
+            };
+            tracing::info!(
+                env = demand.env,
+                collection = &*demand.collection,
+                index = index.name,
+                cause = demand.cause,
+                "building an automatic index"
+            );
+            self.notice(kind::INDEX_CREATED, index, index.created_ms);
+            false
+        });
         state.indexes = indexes;
         Ok(())
     }
@@ -191,20 +209,17 @@ impl Indexer {
             cause: demand.cause.clone(),
             requester,
         };
-        self.send(env, collection, step).await?;
-        group.caught_up(Instant::now() + CATCH_UP_TIMEOUT).await?;
-        self.refresh(state)?;
-        if let Some(index) = find(&state.indexes, demand) {
-            tracing::info!(
-                env,
-                collection,
-                index = index.name,
-                cause = demand.cause,
-                "building an automatic index"
-            );
-            self.notice(kind::INDEX_CREATED, index, index.created_ms);
+        // The request may take effect although it times out.
+        if !state.requested.contains(demand) {
+            if state.requested.len() >= REQUESTED_MAX {
+                state.requested.remove(0);
+            }
+            state.requested.push(demand.clone());
         }
-        Ok(())
+        self.send(env, collection, step).await?;
+        // The next demand must find this index counted against the limits.
+        group.caught_up(Instant::now() + CATCH_UP_TIMEOUT).await?;
+        self.refresh(state)
     }
 
     /// Fails unless a new index fits into its share of this node's disk, and on every replica that responds.
