@@ -105,6 +105,7 @@ export const backupAnswers = {
   'Restores/ListDrills': () => ({
     everyS: 604_800,
     requested: [],
+    next: [{ env: 'demo', atMs: Date.UTC(2031, 5, 15) }],
     drills: [
       { ...drill, env: 'demo', problems: [] },
       { ...drill, env: 'prod', problems: ['`orders` differs'] },

@@ -59,7 +59,7 @@ const defaults: Answers = {
   'Backups/GetBackupSchedule': () => ({ states: [] }),
   'Backups/ListRestores': () => ({ restores: [] }),
   'Restores/ListOpenRestores': () => ({ restores: [] }),
-  'Restores/ListDrills': () => ({ everyS: 0, drills: [], requested: [] }),
+  'Restores/ListDrills': () => ({ everyS: 0, drills: [], requested: [], next: [] }),
   'Restores/GetTransferSettings': () => ({ settings: { rateLimit: 'auto', fullAt: '' }, pending: [], folderNodes: [] }),
   'Alerts/ListAlerts': () => ({ alerts: [], sender: 1 }),
   'Alerts/ListAlertReceivers': () => ({ receivers: [] }),
@@ -104,7 +104,7 @@ const defaults: Answers = {
   'Insight/Events': () => ({ events: [] }),
   'Insight/FunctionFigures': () => ({ functions: [] }),
   'Insight/Series': series,
-  'Insight/SlowQueries': () => ({ queries: [] }),
+  'QueryAdvice/ListAdvisedQueries': () => ({ queries: [] }),
   'Storage/Usage': () => ({ files: 0, bytes: 0, deletedFiles: 0, deletedBytes: 0, unfinishedParts: 0, unfinishedBytes: 0 }),
 };
 

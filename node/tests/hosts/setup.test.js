@@ -148,6 +148,9 @@ test('the owner can sign in, and a second run keeps the keys and all changes', S
   await node.ready(shop.url);
   await succeed(BINARY, ['login', '--target', shop.url, '--username', 'admin', '--password-file', path.join(shop.etc, 'first.password')]);
   const cli = (...words) => succeed('sh', ['-c', `. ${shop.etc}/admin.env && exec "$@"`, 'sh', BINARY, ...words]);
+  assert.match(await cli('backup', 'schedule', 'show'), /"full_at":"03:00\+08:00"/);
+  assert.match(await cli('backup', 'schedule', 'show'), /"next_drill":"[\d-]+T19:00:00/);
+  assert.match(await cli('policy', 'show'), /"auto_indexes","value":"true"/);
   assert.match(await cli('policy', 'set', 'shared_workers=false'), /"from":"true"/);
   await cli('alert', 'set', 'ops', '--url', WEBHOOK, '--language', 'zh');
   const kept = () => ({ ...contents(shop.etc), [path.join(shop.etc, 'yunbase.recovery')]: undefined });

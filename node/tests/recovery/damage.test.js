@@ -131,8 +131,36 @@ test('an emptied repository is reported, is not written to, and is continued whe
   assert.equal((await site.rows(...backup('list'))).length, 2);
 });
 
-test('replacing a schedule warns if that ends its drills', async () => {
-  assert.match((await site.attempt(backup('schedule', 'set'))).stderr, /the new schedule has no drills/);
+test('a failing drill backs off and keeps its alert across a restart, and drills follow --full-at', async () => {
+  const HOUR_MS = 3_600_000;
+  const pauseHours = async () => {
+    const { drilled, next_drill: next } = await state();
+    return (Date.parse(next) - Date.parse(drilled)) / HOUR_MS;
+  };
+  await site.cli(...backup('schedule', 'set', '--drill-every', '7d'));
+  await site.cli(...backup('drill'));
+  assert.equal(await pauseHours(), 7 * 24);
+  const [picture] = largest();
+  flip(picture);
+  for (const hours of [1, 4]) {
+    await site.refuses(backup('drill'), 1, /content of `picture`/);
+    assert.equal(await pauseHours(), hours);
+  }
+  await site.nodes[0].server.kill();
+  await site.restart(site.nodes[0]);
+  assert.equal(await pauseHours(), 4);
+  await retry(async () => assert.match(await site.cli('alert', 'firing'), /drill_failed/));
+
+  const night = new Date(Date.now() + 12 * HOUR_MS).toISOString().slice(0, 16);
+  await site.cli(...backup('schedule', 'set', '--drill-every', '7d', '--full-at', `${night.slice(11)}Z`));
+  assert.equal(Date.parse((await state()).next_drill), Date.parse(`${night}Z`));
+  flip(picture);
+  await site.cli(...backup('drill'));
+  assert.equal(Date.parse((await state()).next_drill), Date.parse(`${night}Z`) + 6 * 24 * HOUR_MS);
+});
+
+test('replacing a schedule warns if that ends its drills or its time of day', async () => {
+  assert.match((await site.attempt(backup('schedule', 'set'))).stderr, /the new schedule has no drills[^]*has no time of day/);
   assert.doesNotMatch((await site.attempt(backup('schedule', 'set'))).stderr, /drills/);
   await site.cli('backup', 'schedule', 'remove');
 });

@@ -82,6 +82,24 @@ describe('drills', () => {
     await site.refuses(backup('drill', '--sample-mib', '0'), 1, /lacks the content of `pictures\/\d+\.jpg`/);
   });
 
+  it('a scheduled drill that is interrupted three times counts as failed, and is not started again', async () => {
+    const state = async () => (await site.value('backup', 'schedule', 'show')).environments[0];
+    let isHeld = false;
+    bucket.intercept = (method, key) => method === 'PUT' && /backup-restore-/.test(key) && new Promise(() => (isHeld = true));
+    await site.cli('backup', 'schedule', 'set', '--drill-every', '7d', '--repo', backup().at(-1).replace('shop', 'other'));
+    for (let starts = 0; starts < 3; starts++) {
+      await until(() => isHeld);
+      await site.nodes[0].server.kill();
+      isHeld = false;
+      await site.restart(site.nodes[0]);
+    }
+    await until(async () => /interrupted 3 times/.test((await state()).drill_error));
+    const { drilled, next_drill: next } = await state();
+    assert.deepEqual([Date.parse(next) - Date.parse(drilled), isHeld], [3_600_000, false]);
+    bucket.intercept = () => false;
+    await site.cli('backup', 'schedule', 'remove');
+  });
+
   it('without room, a restore is refused, and a drill records its error while writes go on', { skip }, async () => {
     await leave(290);
     const refusal = /needs about 1[67] MiB on node 1, which has \d+ MiB of free disk space and must keep 320 MiB .*; delete and purge data, enlarge the disk/;

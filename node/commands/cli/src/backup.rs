@@ -319,7 +319,14 @@ async fn create(
     let (mut rows, mut damaged_files) = (Vec::new(), 0);
     for env in names {
         eprintln!("backing up {env}");
-        let archive = Archive::create(&repository, &env, cluster.clone(), TakenBy::Command).await?;
+        let archive = Archive::create(
+            &repository,
+            &env,
+            cluster.clone(),
+            TakenBy::Command,
+            Duration::MAX,
+        )
+        .await?;
         damaged_files += archive.info().damaged_files;
         rows.push(row(archive.stored()));
     }

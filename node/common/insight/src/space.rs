@@ -1,8 +1,10 @@
 //! What takes this node's disk space, as last measured, the same of the other nodes, and the room checks for bulk work.
 //!
 //! Imports and index builds stop a margin above the reserve, so that they are never what makes a node refuse writes.
+//! The reports also have each node's traffic, from which a drill learns whether the cluster answers calls.
 
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 use prost::Message as _;
@@ -41,10 +43,46 @@ const IMPORT_FACTOR: u64 = 2;
 const MIB: u64 = 1 << 20;
 /// The most that an import still adds to the disk after it has stopped, when write buffers are flushed.
 const BUFFERED_BYTES_MAX: u64 = 256 * MIB;
+/// How long a sample of the cluster's calls counts as recent.
+const CALLS_LIFE: Duration = Duration::from_secs(10);
 
-/// The last measurement.
+/// The last measurements.
 #[derive(Default)]
-pub(crate) struct Measured(Mutex<Option<NodeSpace>>);
+pub(crate) struct Measured {
+    own: Mutex<Option<NodeSpace>>,
+    calls: Mutex<Calls>,
+}
+
+/// The last sample of [`call_bytes`].
+#[derive(Default)]
+struct Calls {
+    bytes: u64,
+    expires_at: Option<Instant>,
+    busy_until: Option<Instant>,
+}
+
+impl Calls {
+    fn recent_bytes(&self, now: Instant) -> Option<u64> {
+        (self.expires_at > Some(now)).then_some(self.bytes)
+    }
+
+    fn note(&mut self, bytes: u64, now: Instant) {
+        if self.recent_bytes(now).is_some_and(|last| last != bytes) {
+            self.busy_until = Some(now + CALLS_LIFE);
+        }
+        (self.bytes, self.expires_at) = (bytes, Some(now + CALLS_LIFE));
+    }
+}
+
+/// The bytes that `nodes` have sent in answer to function and database calls.
+#[doc(hidden)]
+pub fn call_bytes(nodes: &[NodeSpace]) -> u64 {
+    let kinds = [Kind::Functions.name(), Kind::Database.name()];
+    let sent = nodes.iter().flat_map(|node| &node.sent);
+    sent.filter(|sent| kinds.contains(&sent.kind.as_str()))
+        .map(|sent| sent.bytes)
+        .sum()
+}
 
 /// The free space on a node's data disk.
 #[derive(Debug, Clone, Copy)]
@@ -113,12 +151,22 @@ fn buffered(imported_bytes: u64) -> u64 {
 impl Recorder {
     /// Replaces the last measurement.
     pub fn set_space(&self, space: NodeSpace) {
-        *self.space.0.lock() = Some(space);
+        *self.space.own.lock() = Some(space);
+    }
+
+    /// Whether any node has recently answered calls. It is known only while some node collects reports, as during a drill.
+    pub fn cluster_has_calls(&self) -> bool {
+        self.space.calls.lock().busy_until > Some(Instant::now())
+    }
+
+    /// The size of the data disk, once the node has measured it.
+    pub fn disk_total_bytes(&self) -> Option<u64> {
+        Some(self.space.own.lock().as_ref()?.disks.first()?.total_bytes)
     }
 
     /// The present room. It is unlimited until the node has measured its disk.
     pub fn room(&self) -> Room {
-        let space = self.space.0.lock();
+        let space = self.space.own.lock();
         match space.as_ref().and_then(|space| space.disks.first()) {
             Some(disk) => Room::new(self.node(), self.disk_free_bytes(), disk.reserve_bytes),
             None => Room::new(self.node(), u64::MAX, 0),
@@ -127,7 +175,7 @@ impl Recorder {
 
     /// The last measurement, with the present free space and traffic.
     fn space(&self) -> NodeSpace {
-        let mut space = self.space.0.lock().clone().unwrap_or_default();
+        let mut space = self.space.own.lock().clone().unwrap_or_default();
         space.node = self.node();
         if let Some(disk) = space.disks.first_mut() {
             disk.free_bytes = self.disk_free_bytes();
@@ -143,14 +191,19 @@ impl Recorder {
 
 /// The reports of this node and of the others that respond, by node. A release without the service counts as silent.
 pub async fn of_cluster(recorder: &Recorder, peers: &InsightPeers) -> Vec<NodeSpace> {
-    let responses = peers
-        .ask_by(|channel| async move { DisksClient::new(channel).report(ReportRequest {}).await });
+    let calls = &recorder.space.calls;
+    let request = ReportRequest {
+        call_bytes: calls.lock().recent_bytes(Instant::now()).unwrap_or(0),
+    };
+    let responses =
+        peers.ask_by(|channel| async move { DisksClient::new(channel).report(request).await });
     let responses: Vec<(u64, ReportResponse)> = responses.await;
     let mut nodes = vec![recorder.space()];
     for (_, response) in responses {
         nodes.extend(NodeSpace::decode(&*response.space).ok());
     }
     nodes.sort_by_key(|space| space.node);
+    calls.lock().note(call_bytes(&nodes), Instant::now());
     nodes
 }
 
@@ -166,7 +219,14 @@ struct PeerService(Arc<Recorder>);
 
 #[tonic::async_trait]
 impl Disks for PeerService {
-    async fn report(&self, _: Request<ReportRequest>) -> Result<Response<ReportResponse>, Status> {
+    async fn report(
+        &self,
+        request: Request<ReportRequest>,
+    ) -> Result<Response<ReportResponse>, Status> {
+        let bytes = request.get_ref().call_bytes;
+        if bytes > 0 {
+            self.0.space.calls.lock().note(bytes, Instant::now());
+        }
         let space = self.0.space().encode_to_vec();
         Ok(Response::new(ReportResponse { space }))
     }
@@ -175,6 +235,33 @@ impl Disks for PeerService {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_change_between_recent_samples_counts_as_calls() {
+        let (mut calls, start) = (Calls::default(), Instant::now());
+        for (second, bytes, is_busy) in [
+            (0, 5, false),
+            (1, 5, false),
+            (2, 6, true),
+            (11, 6, true),
+            (12, 6, false),
+            (60, 9, false),
+        ] {
+            let now = start + Duration::from_secs(second);
+            calls.note(bytes, now);
+            assert_eq!(calls.busy_until > Some(now), is_busy, "{second}");
+        }
+    }
+
+    #[tokio::test]
+    async fn a_node_learns_of_the_calls_that_other_nodes_answer() {
+        let service = PeerService(Arc::new(Recorder::new(1)));
+        for (call_bytes, has_calls) in [(5, false), (0, false), (5, false), (6, true)] {
+            let request = Request::new(ReportRequest { call_bytes });
+            service.report(request).await.unwrap();
+            assert_eq!(service.0.cluster_has_calls(), has_calls);
+        }
+    }
 
     #[test]
     fn bulk_work_stops_a_quarter_above_the_reserve() {

@@ -220,6 +220,7 @@ test('damaged backups and failed drills show their problems', async ({ page }) =
   await expect(page.getByRole('region', { name: 'Damaged backups' })).toContainText(/prod-80.*its head is missing/);
   const drills = page.getByRole('region', { name: 'Drills' }).locator('tbody tr');
   await expect(drills).toHaveText([/demo.*Passed.*live environment/, /prod.*Failed.*`orders` differs/, /staging.*None yet/]);
+  await expect(drills.first()).toContainText('2031');
 });
 
 test('an unfinished restore is cancelled, even without a schedule', async ({ page }) => {

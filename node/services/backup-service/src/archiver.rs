@@ -28,6 +28,8 @@ const MERGES_MAX: usize = 2;
 const RETRY_PAUSE: Duration = Duration::from_secs(10);
 /// A prune that meets a lock is repeated, because a daily drill could meet it every day. Each attempt delays changes by seconds.
 const PRUNE_ATTEMPTS_PER_BACKUP: u32 = 6;
+/// A full backup yields to calls for this part of its interval. It would count as overdue after a tenth.
+const YIELD_DIVISOR: u32 = 12;
 /// How long a job that is stopped may take to save its head.
 const STOP_TIME: Duration = Duration::from_secs(2);
 /// Each report makes every node reload its cluster map.
@@ -153,12 +155,19 @@ impl Archiver {
             let is_done = AtomicBool::new(false);
             // If there is none, new changes must not wait for the files of this one.
             let defers_files = schedule.continuous && !self.is_open();
+            let every = Duration::from_secs(schedule.every_s.into());
+            let (queue, yields_until) = match self.is_open() {
+                true => (&plan.full, Instant::now() + every / YIELD_DIVISOR),
+                false => (&plan.urgent, Instant::now()),
+            };
             let create = async {
-                let _turn = plan.full.acquire().await;
+                let _turn = queue.acquire().await;
                 let created = match defers_files {
                     true => Archive::create_files_later(repository, &env, cluster.clone()).await,
                     false => {
-                        Archive::create(repository, &env, cluster.clone(), TakenBy::Schedule).await
+                        let left = yields_until.saturating_duration_since(Instant::now());
+                        Archive::create(repository, &env, cluster.clone(), TakenBy::Schedule, left)
+                            .await
                     }
                 };
                 is_done.store(true, Ordering::Release);
@@ -349,6 +358,7 @@ impl Archiver {
         let Some(archive) = &self.current else { return };
         let state = State {
             until_ms: archive.saved_until_ms(),
+            full_ms: archive.info().from_ms,
             timeline: archive.stored().timeline,
             pending_bytes: archive.pending_bytes(),
             stuck_since_ms: match self.state.stuck_since_ms {

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use tonic::Status;
-use yunbase_backup::{CLUSTER, Error, SAMPLE_BYTES, drill, is_later};
+use yunbase_backup::{CLUSTER, DrillTiming, Error, SAMPLE_BYTES, drill, is_scratch};
 use yunbase_base::call::{Failure, KeyDirectory as _};
 use yunbase_base::clock::now_ms;
 use yunbase_base::system_store::Changes;
@@ -21,8 +21,8 @@ const DRILLS: &str = "backup_drills";
 /// The `_id` of the [`Interval`], beside the schedule.
 const INTERVAL: &str = "drills";
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
-/// A drill that has failed is repeated after this time at the latest.
-const RETRY_MS: i64 = 3_600_000;
+/// A drill counts as failed after this many starts without a result, because it may be what stops its node.
+const STARTS_MAX: u32 = 3;
 /// Leaves the scratch area to a drill that an operator has started.
 const YIELD_PAUSE: Duration = Duration::from_secs(3600);
 /// A drill whose result could not be stored stays due, and is repeated after this time.
@@ -60,6 +60,22 @@ pub(super) struct Drill {
     /// Its problems say nothing about the backup.
     #[serde(default)]
     pub(super) lacked_room: bool,
+    /// The drills that failed in a row just before this one.
+    #[serde(default)]
+    earlier_failures: u32,
+    /// How often the schedule has started the next drill.
+    #[serde(default)]
+    starts: u32,
+}
+
+impl Drill {
+    /// Consecutive failures, including this drill.
+    fn failures(&self) -> u32 {
+        match self.problems.is_empty() {
+            true => 0,
+            false => self.earlier_failures.saturating_add(1),
+        }
+    }
 }
 
 impl From<Drill> for DrillResult {
@@ -130,6 +146,32 @@ impl LocalCluster {
         }))
     }
 
+    /// The timing of the drill that follows `last`.
+    pub(super) async fn drill_timing(
+        &self,
+        schedule: &Schedule,
+        last: &Drill,
+    ) -> Result<DrillTiming, Failure> {
+        let transfer = self.transfer().await?;
+        let full_ms = self.state(schedule, &last.env).await?.full_ms;
+        Ok(DrillTiming {
+            every_ms: i64::from(self.drill_interval().await?) * 1000,
+            full_at: transfer.full_at(),
+            full_due_ms: transfer.full_backup_due_ms(full_ms, schedule.every_s),
+            ended_at_ms: last.ended_at_ms,
+            failures: last.failures(),
+        })
+    }
+
+    /// Counts a start of the next drill of `env`, and returns its number.
+    async fn count_start(&self, schedule: &Schedule, env: &str) -> Result<u32, Status> {
+        self.catch_up().await;
+        let mut last = self.last_drill(Some(schedule), env).await.map_err(failed)?;
+        last.starts = last.starts.saturating_add(1);
+        self.store_drill(&last).await?;
+        Ok(last.starts)
+    }
+
     pub(super) async fn store_drill(&self, drill: &Drill) -> Result<(), Status> {
         let mut changes = Changes::default();
         changes.put(DRILLS, &drill.env, drill).map_err(failed)?;
@@ -157,8 +199,14 @@ impl LocalCluster {
         } = result.unwrap_or_default();
         let schedule = self.schedule().await.map_err(failed)?;
         if self.map.has_env(&env)
-            && schedule.is_none_or(|schedule| schedule.fingerprint == fingerprint)
+            && schedule
+                .as_ref()
+                .is_none_or(|schedule| schedule.fingerprint == fingerprint)
         {
+            let last = self
+                .last_drill(schedule.as_ref(), &env)
+                .await
+                .map_err(failed)?;
             let problems = problems.iter().take(PROBLEMS_MAX);
             let drill = Drill {
                 env_created_ms: self.map.env_created_at_ms(&env),
@@ -176,6 +224,8 @@ impl LocalCluster {
                 listed_bytes,
                 pending_blocks,
                 lacked_room,
+                earlier_failures: last.failures(),
+                starts: 0,
             };
             self.store_drill(&drill).await?;
         }
@@ -202,15 +252,8 @@ async fn is_due(
     env: &str,
 ) -> Result<bool, Failure> {
     let last = cluster.last_drill(Some(schedule), env).await?;
-    let every_ms = i64::from(cluster.drill_interval().await?) * 1000;
-    let pause_ms = if last.problems.is_empty() {
-        every_ms
-    } else {
-        every_ms.min(RETRY_MS)
-    };
-    // A drill that is dated in the future must not hold off the next.
-    let is_old = now_ms() - last.ended_at_ms >= pause_ms || is_later(last.ended_at_ms, now_ms());
-    let is_time = every_ms > 0 && is_old;
+    let timing = cluster.drill_timing(schedule, &last).await?;
+    let is_time = timing.every_ms > 0 && timing.is_due(now_ms());
     if last.is_requested || !is_time {
         return Ok(last.is_requested);
     }
@@ -223,7 +266,16 @@ async fn run_one(plan: &Plan, env: String) {
     let Plan {
         cluster, schedule, ..
     } = plan;
+    // Without a leader, the drill could not run either. It stays due.
+    let Ok(starts) = cluster.count_start(schedule, &env).await else {
+        return;
+    };
     let drilled = async {
+        if starts > STARTS_MAX {
+            return Err(Error::Invalid(format!(
+                "the drill was interrupted {STARTS_MAX} times by restarts or changes of leader; check the nodes' logs, and run `yunbase backup drill --env {env}`"
+            )));
+        }
         let request = RunRestoreRequest {
             restore: Some(StartRestoreRequest {
                 env: env.clone(),
@@ -276,7 +328,14 @@ async fn run_one(plan: &Plan, env: String) {
 
 async fn wait_for_result(plan: &Plan, env: &str) {
     let given_up = tokio::time::Instant::now() + YIELD_PAUSE;
-    while tokio::time::Instant::now() < given_up && is_due(plan, env).await.unwrap_or(true) {
+    // A drill that yields to calls can take longer.
+    let is_running = || {
+        let lifecycle = plan.cluster.map.lifecycle();
+        lifecycle.restores.keys().any(|target| is_scratch(target))
+    };
+    while (tokio::time::Instant::now() < given_up || is_running())
+        && is_due(plan, env).await.unwrap_or(true)
+    {
         tokio::time::sleep(POLL_INTERVAL).await;
     }
 }

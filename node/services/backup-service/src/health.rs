@@ -124,7 +124,7 @@ impl LocalCluster {
         let recovery_file = self.diagnose_recovery_file(schedule.as_ref()).await?;
         findings.extend(recovery_file.map(|issue| (String::new(), issue)));
         let Some(schedule) = schedule else {
-            let fix = "run `yunbase backup schedule set --all --repo REPOSITORY --drill-every 7d`";
+            let fix = "run `yunbase backup schedule set --all --repo REPOSITORY --drill-every 7d --full-at 03:00+08:00`";
             findings.push((
                 String::new(),
                 Issue::new("backup_schedule", "the cluster has no backup schedule", fix),
@@ -187,7 +187,7 @@ impl LocalCluster {
         if let Some(problem) = &age.drill_problem {
             let fix = match self.last_drill(schedule, env).await?.lacked_room {
                 true => format!(
-                    "free disk space; then run {drill}, unless drills are scheduled, which try again every hour"
+                    "free disk space; then run {drill}, or wait for the next scheduled drill"
                 ),
                 false => format!(
                     "run `yunbase backup verify` and delete the corrupt objects that it names, because new backups reuse them; then take a new backup, and run {drill}"

@@ -112,6 +112,7 @@ impl LocalCluster {
         };
         if wants_room {
             response.rooms = self.rooms(&env).await;
+            response.call_bytes = self.disks.call_bytes().await;
         }
         if response.origin.is_empty() {
             return Ok(response);

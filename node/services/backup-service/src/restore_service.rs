@@ -3,6 +3,7 @@
 use tonic::{Request, Response, Status};
 use yunbase_backup::{CLUSTER, is_scratch};
 use yunbase_base::audit::record::Act;
+use yunbase_base::clock::now_ms;
 use yunbase_proto as proto;
 use yunbase_proto::restores_server::Restores;
 
@@ -62,6 +63,10 @@ impl Restores for BackupService {
             every_s,
             ..Default::default()
         };
+        let active = schedule.as_ref().filter(|one| !one.paused && every_s > 0);
+        let covered = active
+            .map(|one| one.covered(&self.cluster.map))
+            .unwrap_or_default();
         for env in self.cluster.map.get().environments.keys() {
             let drill = self
                 .cluster
@@ -70,6 +75,13 @@ impl Restores for BackupService {
                 .map_err(failed)?;
             if drill.is_requested && schedule.is_some() {
                 response.requested.push(env.clone());
+            }
+            if let Some(schedule) = active.filter(|_| covered.contains(env)) {
+                let timing = self.cluster.drill_timing(schedule, &drill).await;
+                response.next.push(proto::NextDrill {
+                    env: env.clone(),
+                    at_ms: timing.map_err(failed)?.next_ms(now_ms()),
+                });
             }
             if drill.ended_at_ms > 0 {
                 response.drills.push(drill.into());

@@ -50,6 +50,11 @@ impl Disks {
         last.0.clone()
     }
 
+    /// The bytes that the nodes have sent in answer to calls.
+    pub(super) async fn call_bytes(&self) -> u64 {
+        space::call_bytes(&self.reports().await)
+    }
+
     fn room(&self, report: &NodeSpace) -> Option<NodeRoom> {
         let (data, chunks) = (report.disks.first()?, report.disks.last()?);
         let shares_disk = report.disks.len() == 1;

@@ -63,6 +63,9 @@ pub(super) struct State {
     /// Since when its upload fails; 0 if it does not.
     #[serde(default)]
     pub(super) stuck_since_ms: i64,
+    /// When the last full backup completed; 0 if an earlier release reported the state.
+    #[serde(default)]
+    pub(super) full_ms: i64,
 }
 
 impl Secrets {

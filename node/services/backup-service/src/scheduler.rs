@@ -44,6 +44,8 @@ pub(super) struct Plan {
     pub(super) repository: OnceCell<Repository>,
     /// One full backup at a time, which bounds the node's memory and load.
     pub(super) full: Semaphore,
+    /// The same for environments without a current backup, which must not wait for a backup that yields to calls.
+    pub(super) urgent: Semaphore,
     /// One merge of segments at a time, for the same reason.
     pub(super) merging: Semaphore,
 }
@@ -130,6 +132,7 @@ impl Scheduler {
                     schedule,
                     repository: OnceCell::new(),
                     full: Semaphore::new(1),
+                    urgent: Semaphore::new(1),
                     merging: Semaphore::new(1),
                 })
             });

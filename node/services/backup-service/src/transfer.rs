@@ -27,11 +27,15 @@ impl Transfer {
         self.rate_limit.parse().unwrap_or_default()
     }
 
+    pub(super) fn full_at(&self) -> Option<TimeOfDay> {
+        self.full_at.parse().ok()
+    }
+
     /// When the full backup is due that follows one at `last_ms`.
     pub(super) fn full_backup_due_ms(&self, last_ms: i64, every_s: u32) -> i64 {
         let every_ms = i64::from(every_s) * 1000;
-        let at = self.full_at.parse::<TimeOfDay>();
-        at.map_or(last_ms + every_ms, |at| at.due_ms(last_ms, every_ms))
+        self.full_at()
+            .map_or(last_ms + every_ms, |at| at.due_ms(last_ms, every_ms))
     }
 }
 

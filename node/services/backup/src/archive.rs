@@ -35,6 +35,7 @@ use crate::format::{
 use crate::inventory::Inventory;
 use crate::lock::Lock;
 use crate::merge::{Unmerged, merge};
+use crate::pace::Pace;
 use crate::repository::Repository;
 use crate::timeline::{self, Relation};
 
@@ -46,6 +47,8 @@ pub(crate) const IDLE_HEAD_MS_MAX: i64 = 60_000;
 /// How often the repository is read back while nothing is written to it.
 const OBSERVE_INTERVAL: Duration = Duration::from_secs(20);
 const FULL_ATTEMPTS_MAX: usize = 3;
+/// A full backup yields to calls for at most this long, so that one which begins at night ends before the morning.
+const YIELD_TIME_MAX: Duration = Duration::from_secs(2 * 3600);
 /// Versions of the settings, and writers, in one backup. Its head lists all of them.
 const HEAD_ENTRIES_MAX: usize = 1000;
 
@@ -96,13 +99,15 @@ impl Archive {
     }
 
     /// Takes a full backup. It starts a new timeline if the earlier backups are not part of the cluster's history.
+    /// For `yield_time`, but at most two hours, it slows down while the cluster answers calls.
     pub fn create<'a>(
         repository: &'a Repository,
         env: &'a str,
         cluster: Arc<dyn Cluster>,
         taken_by: TakenBy,
+        yield_time: Duration,
     ) -> BoxFuture<'a, Result<Self>> {
-        Self::take(repository, env, cluster, taken_by, false)
+        Self::take(repository, env, cluster, taken_by, false, yield_time)
     }
 
     /// Takes a full backup for a schedule that has no backup to add changes to meanwhile. It ends when the documents are
@@ -112,7 +117,14 @@ impl Archive {
         env: &'a str,
         cluster: Arc<dyn Cluster>,
     ) -> BoxFuture<'a, Result<Self>> {
-        Self::take(repository, env, cluster, TakenBy::Schedule, true)
+        Self::take(
+            repository,
+            env,
+            cluster,
+            TakenBy::Schedule,
+            true,
+            Duration::ZERO,
+        )
     }
 
     fn take<'a>(
@@ -121,6 +133,7 @@ impl Archive {
         cluster: Arc<dyn Cluster>,
         taken_by: TakenBy,
         defers_files: bool,
+        yield_time: Duration,
     ) -> BoxFuture<'a, Result<Self>> {
         Box::pin(async move {
             let cluster = Retrying(cluster);
@@ -134,13 +147,16 @@ impl Archive {
             let defers_files = defers_files
                 && version_at(cluster.history(env, &[]).await?.level) >= PATCHES_VERSION;
             let lock = Lock::for_backup(repository, env).await?;
+            let mut pace = Pace::start(cluster.0.clone(), yield_time.min(YIELD_TIME_MAX));
             let mut attempts = 1..FULL_ATTEMPTS_MAX;
             let outcome = loop {
                 let id = inventory.next_id();
                 let chain = Chain::new(repository, env, &id, (Head::default(), lineage.clone()));
                 let mut archive = Self::new(cluster.clone(), chain);
                 archive.copier.backlog = defers_files.then(|| archive.backlog.clone());
-                match Box::pin(archive.copy(&lock, &inventory.chains)).await {
+                // Only the first attempt yields, because what interrupts it may have ended the continuous backup too.
+                let pace = std::mem::take(&mut pace);
+                match Box::pin(archive.copy(&lock, &inventory.chains, pace)).await {
                     Err(Error::Interrupted(_)) if attempts.next().is_some() => {}
                     outcome => break outcome.map(|()| archive),
                 }
@@ -190,9 +206,11 @@ impl Archive {
         })
     }
 
-    /// `others` are the backups that the repository has, oldest first.
-    async fn copy(&mut self, lock: &Lock, others: &[Chain]) -> Result<()> {
+    /// `others` are the backups that the repository has, oldest first. `pace` does not apply to the changes.
+    async fn copy(&mut self, lock: &Lock, others: &[Chain], pace: Pace) -> Result<()> {
         let mut copier = self.copier.clone();
+        copier.cluster = Retrying(pace.apply(copier.cluster.0));
+        copier.repository = copier.repository.with_pace(pace);
         copier.earlier = Arc::new(self.read_earlier(lock, others).await?);
         let env = self.chain.env.clone();
         let begun = self

@@ -8,6 +8,8 @@ mod compare;
 mod digest;
 mod expected;
 pub(crate) mod sample;
+pub(crate) mod timing;
+mod written;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,9 +22,11 @@ pub use yunbase_base::cluster::drills::is_scratch;
 use yunbase_proto::{CancelRestoreRequest, DrillResult, RecordDrillRequest, RunRestoreRequest};
 
 use self::sample::Sample;
+use self::written::Written;
 use crate::cluster::{Cluster, Retrying};
 use crate::error::{Error, Result};
 use crate::inventory::Inventory;
+use crate::pace::Pace;
 use crate::repository::Repository;
 use crate::restore::Restore;
 use crate::restore::room::object_sizes;
@@ -40,7 +44,7 @@ pub fn scratch_life(plan: &str) -> Duration {
 }
 
 /// Drills the backup that `request` selects. A drill of the last restorable moment is recorded in the cluster. An error means
-/// that the drill could not run. It downloads at most `sample_bytes` of files.
+/// that the drill could not run. It downloads at most `sample_bytes` of files, and slows down while the cluster answers calls.
 pub fn drill(
     repository: &Repository,
     cluster: Arc<dyn Cluster>,
@@ -75,7 +79,9 @@ pub fn drill(
                 request.cluster = live.cluster;
             }
         }
-        let outcome = match Restore::prepare(repository, cluster, &request).await {
+        let pace = Pace::start(cluster.clone(), Duration::MAX);
+        let (cluster, repository) = (pace.apply(cluster), repository.with_pace(pace));
+        let outcome = match Restore::prepare(&repository, cluster, &request).await {
             Ok(restore) => Box::pin(sample_and_run(restore, sample_bytes, &mut result)).await,
             Err(error) => Err(error),
         };
@@ -158,8 +164,10 @@ async fn run(restore: &Restore, result: &mut DrillResult) -> Result<()> {
             result.problems.push(note.text.clone());
         }
     }
-    let outcome = match restore.stage(&|_, _| ()).await {
-        Ok((_, problems)) if problems.is_empty() => compare::run(restore, result).await,
+    let mut written = Written::since(restore).await?;
+    let staged = written.during(Box::pin(restore.stage(&|_, _| ()))).await;
+    let outcome = match staged {
+        Ok((_, problems)) if problems.is_empty() => compare::run(restore, written, result).await,
         staged => staged.map(|(_, problems)| result.problems.extend(problems)),
     };
     if let Some(sample) = &restore.blocks.sample {

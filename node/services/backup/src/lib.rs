@@ -11,6 +11,7 @@
 //! |---|---|
 //! | `location`, `http` | opens a folder or an S3 bucket |
 //! | `line`, `time_of_day` | how fast and when a backup uploads |
+//! | `pace` | slows drills and full backups down while the cluster answers calls |
 //! | `backlog` | the blocks that are uploaded after the changes that reference them |
 //! | `call_output` | keeps the results and logs of calls from delaying other changes |
 //! | `repository` | keys, compression and encryption |
@@ -41,6 +42,7 @@ mod location;
 mod lock;
 mod merge;
 mod order;
+mod pace;
 mod page;
 mod prune;
 mod recovery_file;
@@ -60,6 +62,7 @@ pub use self::restore::{Everything, KEPT, KEPT_SECRETS, Restore};
 pub use archive::Archive;
 pub use cluster::{CLUSTER, Cluster, MESSAGE_BYTES_MAX, PAUSED};
 pub use drill::sample::SAMPLE_BYTES;
+pub use drill::timing::DrillTiming;
 pub use drill::{drill, is_scratch, scratch_life};
 pub use error::{Error, Result, shown};
 pub use format::TakenBy;

@@ -5,6 +5,7 @@
 //! altered, truncated or moved therefore fails to open.
 
 use std::sync::Arc;
+use std::time::Instant;
 
 use argon2::{Algorithm, Argon2, Params, Version};
 use bytes::Bytes;
@@ -19,6 +20,7 @@ use crate::error::{Error, Result};
 use crate::format::{Id, VERSION};
 use crate::line::{Line, RateLimit};
 use crate::location::Location;
+use crate::pace::Pace;
 
 /// Twice the largest record, which is a segment with one change of the largest document.
 pub(crate) const OBJECT_BYTES_MAX: usize = 128 << 20;
@@ -64,6 +66,7 @@ impl Config {
 pub struct Repository {
     pub(crate) store: Arc<dyn ObjectStore>,
     pub(crate) line: Arc<Line>,
+    pub(crate) pace: Pace,
     address: Arc<str>,
     key: [u8; 32],
     /// The key as `config` has it.
@@ -124,6 +127,7 @@ impl Repository {
         Self {
             store,
             line: Line::new(location.address.starts_with("s3://")),
+            pace: Pace::default(),
             address: location.address.as_str().into(),
             key,
             encrypted_key: config.key.into(),
@@ -179,6 +183,27 @@ impl Repository {
         self.line.set_limit(limit);
     }
 
+    /// The same repository, whose records are encoded and decoded at `pace`.
+    pub(crate) fn with_pace(&self, pace: Pace) -> Self {
+        Self {
+            pace,
+            ..self.clone()
+        }
+    }
+
+    /// Runs `work` on a blocking thread, as a step of the pace.
+    async fn compute<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> T {
+        self.pace.wait().await;
+        let pace = self.pace.clone();
+        blocking(move || {
+            let began = Instant::now();
+            let result = work();
+            pace.charge(began.elapsed());
+            result
+        })
+        .await
+    }
+
     /// Distinguishes this repository from all others, without revealing its key.
     pub fn fingerprint(&self) -> String {
         hex::encode(blake3::derive_key(
@@ -198,7 +223,9 @@ impl Repository {
     /// Stores an encoded record durably.
     pub(crate) async fn put(&self, path: &str, record: Vec<u8>) -> Result<()> {
         let (key, name) = (self.key, path.to_owned());
-        let sealed = blocking(move || encrypt(&key, &name, &compress(&record))).await;
+        let sealed = self
+            .compute(move || encrypt(&key, &name, &compress(&record)))
+            .await;
         Box::pin(self.line.put(&*self.store, path, sealed.into())).await
     }
 
@@ -225,7 +252,7 @@ impl Repository {
             return Ok(None);
         };
         let (key, name) = (self.key, path.to_owned());
-        let opened = blocking(move || {
+        let opened = self.compute(move || {
             let record = decompress(&decrypt(&key, &name, &sealed)?)?;
             decode(&record)
         });

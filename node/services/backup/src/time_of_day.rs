@@ -1,8 +1,8 @@
-//! The time of day at which a schedule takes its full backups.
+//! The time of day at which a schedule takes its full backups, which its drills follow.
 
 use std::str::FromStr;
 
-const DAY_MS: i64 = 86_400_000;
+pub(crate) const DAY_MS: i64 = 86_400_000;
 
 /// Milliseconds after midnight in UTC.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -28,8 +28,13 @@ impl TimeOfDay {
         let latest_ms = last_ms + every_ms;
         match every_ms < DAY_MS {
             true => latest_ms,
-            false => latest_ms - (latest_ms - self.0).rem_euclid(DAY_MS),
+            false => self.last_ms(latest_ms),
         }
+    }
+
+    /// The last such time at or before `ms`.
+    pub(crate) fn last_ms(self, ms: i64) -> i64 {
+        ms - (ms - self.0).rem_euclid(DAY_MS)
     }
 }
 

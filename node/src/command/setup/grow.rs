@@ -192,8 +192,8 @@ async fn warn_of_backup_folder(plan: &Plan, ca_file: Option<&Path>) {
         .filter(|address| !address.starts_with("s3://"))
     {
         print_warning(say!(
-            "backups go to the folder {folder}, so they stop and may be lost with the server that has it; move them to a bucket with `yunbase backup schedule set --all --drill-every 7d --repo s3://...`",
-            "备份存放在文件夹 {folder} 中，它所在的服务器一旦故障，备份就会停止，还可能丢失；请用 `yunbase backup schedule set --all --drill-every 7d --repo s3://...` 改存到存储桶",
+            "backups go to the folder {folder}, so they stop and may be lost with the server that has it; move them to a bucket with `yunbase backup schedule set --all --drill-every 7d --full-at 03:00+08:00 --repo s3://...`",
+            "备份存放在文件夹 {folder} 中，它所在的服务器一旦故障，备份就会停止，还可能丢失；请用 `yunbase backup schedule set --all --drill-every 7d --full-at 03:00+08:00 --repo s3://...` 改存到存储桶",
         ));
     }
 }

@@ -135,9 +135,9 @@ async fn create_cluster(plan: &Plan, lock: &File) -> Result<(), CliError> {
     };
     let filled = async {
         let env = format!("--env={env}");
-        client
-            .run(&["policy", "set", "shared_workers=true", &env])
-            .await?;
+        for setting in ["shared_workers=true", "auto_indexes=true"] {
+            client.run(&["policy", "set", setting, &env]).await?;
+        }
         add_owner(plan, &client).await
     };
     let filled = Box::pin(filled).await;
@@ -325,8 +325,17 @@ async fn has_schedule(client: &Client, address: &str) -> Result<bool, CliError> 
 async fn schedule_backups(plan: &Plan, client: &Client, address: &str) -> Result<(), CliError> {
     if !has_schedule(client, address).await? {
         create_private(plan, &plan.host.beside_config(BACKUP_PASSWORD), &new_key())?;
+        // The users of a Mini Program are in China, whatever the server's time zone is.
+        let night = "--full-at=03:00+08:00";
         client
-            .run(&["backup", "schedule", "set", "--all", "--drill-every=7d"])
+            .run(&[
+                "backup",
+                "schedule",
+                "set",
+                "--all",
+                "--drill-every=7d",
+                night,
+            ])
             .await?;
     }
     tell(&say!("waiting for the first backup", "正在等待首次备份"));

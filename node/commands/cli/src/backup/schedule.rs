@@ -14,8 +14,8 @@ use yunbase_client::proto::{
 };
 use yunbase_proto::restores_client::RestoresClient;
 use yunbase_proto::{
-    GetTransferSettingsRequest, ListDrillsRequest, ListDrillsResponse, SetDrillIntervalRequest,
-    SetTransferSettingsRequest, TransferSettings,
+    GetTransferSettingsRequest, GetTransferSettingsResponse, ListDrillsRequest, ListDrillsResponse,
+    SetDrillIntervalRequest, SetTransferSettingsRequest, TransferSettings,
 };
 
 use super::{RepositoryArgs, Shared};
@@ -48,7 +48,7 @@ pub(super) enum Verb {
         /// Upload rate, such as 1.5mbit, or off [default: auto, which takes less than a third of a slow line to an S3 service]
         #[arg(long, value_name = "RATE", value_parser = checked::<RateLimit>)]
         rate_limit: Option<String>,
-        /// Time of day of the full backups after the first, with its zone, such as 03:00+08:00 [default: any]
+        /// Time of day of the full backups and drills after the first, with its zone, such as 03:00+08:00 [default: any]
         #[arg(long, value_name = "TIME", value_parser = checked::<TimeOfDay>)]
         full_at: Option<String>,
         #[command(flatten)]
@@ -154,6 +154,13 @@ impl Verb {
                     Some(_) => outcome?.into_inner(),
                     None => or_default(outcome)?,
                 };
+                let replaced = transfer(&management).await?.settings.unwrap_or_default();
+                if full_at.is_none() && !replaced.full_at.is_empty() {
+                    eprintln!(
+                        "warning: the new schedule has no time of day, unlike the one that it replaces; repeat the command with --full-at {} to keep it",
+                        replaced.full_at
+                    );
+                }
                 let is_default = rate_limit.is_none() && full_at.is_none();
                 let settings = Some(TransferSettings {
                     rate_limit: rate_limit.unwrap_or_default(),
@@ -253,19 +260,20 @@ async fn drills(management: &Management) -> Result<ListDrillsResponse, CliError>
     Ok(or_default(client.list_drills(request).await)?)
 }
 
-async fn show(management: &Management) -> Result<Printed, CliError> {
-    let response = stored(management).await?;
-    let schedule = response.schedule.ok_or_else(none)?;
-    let drills = drills(management).await?;
+async fn transfer(management: &Management) -> Result<GetTransferSettingsResponse, CliError> {
     let request = management.signed(
         "Restores/GetTransferSettings",
         GetTransferSettingsRequest {},
     )?;
-    let transfer = or_default(
-        RestoresClient::new(management.channel())
-            .get_transfer_settings(request)
-            .await,
-    )?;
+    let mut client = RestoresClient::new(management.channel());
+    Ok(or_default(client.get_transfer_settings(request).await)?)
+}
+
+async fn show(management: &Management) -> Result<Printed, CliError> {
+    let response = stored(management).await?;
+    let schedule = response.schedule.ok_or_else(none)?;
+    let drills = drills(management).await?;
+    let transfer = transfer(management).await?;
     let settings = transfer.settings.clone().unwrap_or_default();
     if !transfer.folder_nodes.is_empty() {
         let nodes: Vec<String> = transfer.folder_nodes.iter().map(u64::to_string).collect();
@@ -277,6 +285,7 @@ async fn show(management: &Management) -> Result<Printed, CliError> {
     let states = response.states.iter().map(|state| {
         let pending = transfer.pending.iter().find(|one| one.env == state.env);
         let drill = drills.drills.iter().find(|drill| drill.env == state.env);
+        let next = drills.next.iter().find(|next| next.env == state.env);
         json!({
             "environment": state.env,
             "until": (state.until_ms > 0).then(|| shown(state.until_ms)),
@@ -284,6 +293,7 @@ async fn show(management: &Management) -> Result<Printed, CliError> {
             "error": (!state.error.is_empty()).then_some(&state.error),
             "drilled": drill.map(|drill| shown(drill.ended_at_ms)),
             "drill_error": drill.and_then(|drill| drill.problems.first()),
+            "next_drill": next.map(|next| shown(next.at_ms)),
         })
     });
     Ok(Printed::Value(json!({

@@ -24,10 +24,11 @@ import { CLUSTER, type Coverage } from './periods';
 
 const EVERY_MS = 5_000;
 
-/** The interval of drills, and the last drill of each environment. */
+/** The interval of drills, and the last and next drill of each environment. */
 export function Drills({ coverage }: { coverage: readonly Coverage[] }) {
   const { t } = useTranslation('backups');
   const length = useIntervalText();
+  const format = useFormat();
   const [isEditing, setEditing] = useState(false);
   const { data, error, refetch } = useCall('Restores/ListDrills', {}, { everyMs: EVERY_MS });
   const request = useChange((env: string) => call('Restores/RequestDrill', { env }, { repeatable: true }), {
@@ -74,6 +75,14 @@ export function Drills({ coverage }: { coverage: readonly Coverage[] }) {
                 ),
               },
               { id: 'last', title: t('drills.last'), render: ({ last }) => (last ? <Result of={last} /> : t('drills.never')) },
+              {
+                id: 'next',
+                title: t('drills.next'),
+                render: ({ env }) => {
+                  const next = data.next.find((one) => one.env === env);
+                  return next ? format.dateTime(next.atMs) : t('drills.off');
+                },
+              },
             ]}
             actions={(row) => (
               <Button small shrinks icon={Play} whyNot={whyNot(row)} onPress={() => request.mutate(row.env)}>

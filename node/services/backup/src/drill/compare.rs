@@ -4,33 +4,54 @@ use std::collections::{BTreeMap, HashSet};
 
 use bson::RawDocument;
 use futures::stream::{self, StreamExt as _, TryStreamExt as _};
-use yunbase_docdb_core::manage::restore_area;
-use yunbase_docdb_core::{Position, definition};
+use yunbase_docdb_core::definition;
+use yunbase_docdb_core::manage::{Management, restore_area};
 use yunbase_proto::DrillResult;
-use yunbase_protocol::proto::backup_change::Kind as Changed;
 use yunbase_protocol::proto::{Extent, ReadBlockRequest};
 
 use super::digest::{self, Bucket, Digest};
 use super::expected;
 use super::sample::hash_of_chunks;
+use super::written::Written;
 use crate::call_output;
-use crate::cluster::position;
 use crate::error::Result;
 use crate::format::Content;
 use crate::restore::Restore;
-use crate::timeline::{self, Relation};
 
 const BLOCKS_AT_ONCE: usize = 4;
 
-pub(super) async fn run(restore: &Restore, result: &mut DrillResult) -> Result<()> {
+pub(super) async fn run(
+    restore: &Restore,
+    mut written: Written<'_>,
+    result: &mut DrillResult,
+) -> Result<()> {
+    let work = Box::pin(compare(restore, written.is_complete(), result));
+    let unlike_live = written.during(work).await?;
+    if !written.is_complete() {
+        return Ok(());
+    }
+    result.compared_with_live = true;
+    for (name, mut buckets) in unlike_live {
+        buckets.retain(|bucket| !written.explains(&name, *bucket));
+        if !buckets.is_empty() {
+            result.problems.push(format!(
+                "at least {} documents of `{name}` differ from the live environment, although they were not written since; take a new backup, and then delete backup {}",
+                buckets.len(), restore.chain.id
+            ));
+        }
+    }
+    Ok(())
+}
+
+/// Reports how the copy differs from the repository, and returns how it differs from the live environment.
+async fn compare(
+    restore: &Restore,
+    with_live: bool,
+    result: &mut DrillResult,
+) -> Result<BTreeMap<String, HashSet<Bucket>>> {
     let (chain, area) = (&restore.chain, restore_area(&restore.id.env));
     let restored = restore.cluster.collections(&area).await?;
     let mut expected = expected::collections(restore).await?;
-    let resume_after = match timeline::relation(&restore.cluster, chain).await? {
-        Relation::Present(read) if restore.end == chain.head.archived => Some(read),
-        Relation::Present(_) => Some(restore.end),
-        _ => None,
-    };
     for (name, collection) in &expected {
         if restored
             .get(name)
@@ -41,7 +62,7 @@ pub(super) async fn run(restore: &Restore, result: &mut DrillResult) -> Result<(
             ));
         }
     }
-    if resume_after.is_some() {
+    if with_live {
         for name in restore.cluster.collections(&chain.env).await?.into_keys() {
             expected.entry(name).or_default();
         }
@@ -55,34 +76,22 @@ pub(super) async fn run(restore: &Restore, result: &mut DrillResult) -> Result<(
             let (copied, stored) = (copy.documents, backup.documents);
             result.problems.push(format!("the {copied} documents of `{name}` in the copy differ from the {stored} in the backup"));
         }
-        if resume_after.is_some() && !call_output::COLLECTIONS.contains(&name.as_str()) {
+        if with_live && !call_output::COLLECTIONS.contains(&name.as_str()) {
             let live = read(restore, (&chain.env, &name), None).await?;
             unlike_live.insert(name, copy.differences(&live));
         }
     }
-    if let Some(after) = resume_after
-        && subtract_changes(restore, after, &mut unlike_live).await?
-    {
-        result.compared_with_live = true;
-        for (name, buckets) in unlike_live
-            .iter()
-            .filter(|(_, buckets)| !buckets.is_empty())
-        {
-            result.problems.push(format!(
-                "at least {} documents of `{name}` differ from the live environment, although they were not written since; take a new backup, and then delete backup {}",
-                buckets.len(), chain.id
-            ));
-        }
-    }
-    Ok(())
+    Ok(unlike_live)
 }
 
 /// Whether `found` has all that `expected` defines. It may also have the automatic index on `_openid`.
 fn defines(found: &[u8], expected: &[u8]) -> bool {
     let operations = |bytes| definition::operations("", RawDocument::from_bytes(bytes).ok()?).ok();
     let found = operations(found).unwrap_or_default();
+    // The management command restores automatic indexes. They change no answer, and a restore may omit them.
     expected.is_empty()
-        || operations(expected).is_some_and(|all| all.iter().all(|op| found.contains(op)))
+        || operations(expected)
+            .is_some_and(|all| (all.iter()).all(|op| Management::is_in(op) || found.contains(op)))
 }
 
 /// Reads a collection from the cluster. With `result`, also compares the content that it references with the repository's.
@@ -143,39 +152,4 @@ async fn equal_bytes(restore: &Restore, extent: Extent, block: u32) -> Result<Op
     }
     let is_equal = hash_of_chunks(read.chunks.iter().map(|chunk| &chunk[..])) == stored;
     Ok(is_equal.then(|| read.chunks.iter().map(|chunk| chunk.len() as u64).sum()))
-}
-
-/// Removes the differences that writes after the backup explain. Returns `false` if those writes are not known any more.
-async fn subtract_changes(
-    restore: &Restore,
-    mut after: Position,
-    differences: &mut BTreeMap<String, HashSet<Bucket>>,
-) -> Result<bool> {
-    loop {
-        let read = restore
-            .cluster
-            .read_changes(restore.chain.changes_after(after))
-            .await?;
-        for change in read.changes {
-            let id = match change.kind {
-                Some(Changed::Put(put)) => digest::id_of(&put.document),
-                Some(Changed::Removed(id)) => digest::of_id(&id),
-                Some(Changed::Defined(_)) => continue,
-                whole => {
-                    differences.remove(&change.collection);
-                    if let Some(Changed::RenamedTo(name)) = whole {
-                        differences.remove(&name);
-                    }
-                    continue;
-                }
-            };
-            if let Some(buckets) = differences.get_mut(&change.collection) {
-                buckets.remove(&(id as Bucket));
-            }
-        }
-        if read.is_lost || !read.has_more {
-            return Ok(!read.is_lost);
-        }
-        after = position(read.next);
-    }
 }

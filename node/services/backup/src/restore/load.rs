@@ -19,11 +19,26 @@ use crate::error::{Error, Result};
 use crate::format::{Id, Item, Kind, Page};
 use crate::repository::damaged;
 
-/// The limits of one commit, which stay below those of a transaction.
-const BATCH_DOCUMENTS_MAX: usize = 1000;
-const BATCH_BYTES_MAX: usize = 2 << 20;
-/// Chunks must be referenced within the grace period, so their documents follow after at most about 1 GiB.
-const BATCH_BLOCKS_MAX: usize = 256;
+/// The limits of one commit.
+struct Limits {
+    documents: usize,
+    bytes: usize,
+    blocks: usize,
+}
+
+/// Below the limits of a transaction. Chunks must be referenced within the grace period, so their documents follow after at
+/// most about 1 GiB.
+const LARGE_BATCH: Limits = Limits {
+    documents: 1000,
+    bytes: 2 << 20,
+    blocks: 256,
+};
+/// For a drill that yields to calls, whose writes then wait only a few milliseconds behind it.
+const SMALL_BATCH: Limits = Limits {
+    documents: 200,
+    bytes: 256 << 10,
+    blocks: 32,
+};
 const BLOCKS_AT_ONCE: usize = 4;
 
 pub(super) struct Loader<'a> {
@@ -110,6 +125,10 @@ impl Loader<'_> {
 
     async fn write(&self, writes: Vec<(&str, Kind)>) -> Result<()> {
         let mut batch = Batch::default();
+        let limits = match self.chain.repository.pace.is_yielding() {
+            true => SMALL_BATCH,
+            false => LARGE_BATCH,
+        };
         for (collection, kind) in writes {
             let mut document = RestoredDocument {
                 collection: collection.to_owned(),
@@ -121,9 +140,9 @@ impl Loader<'_> {
                 document.is_damaged = item.is_damaged();
                 (document.document, contents) = (item.document.into_vec().into(), item.contents);
             }
-            if batch.documents.len() >= BATCH_DOCUMENTS_MAX
-                || batch.bytes + document.document.len() > BATCH_BYTES_MAX
-                || batch.blocks.len() >= BATCH_BLOCKS_MAX
+            if batch.documents.len() >= limits.documents
+                || batch.bytes + document.document.len() > limits.bytes
+                || batch.blocks.len() >= limits.blocks
             {
                 self.send(std::mem::take(&mut batch)).await?;
             }
