@@ -16,6 +16,8 @@ const FIRST_PAUSE_MS = 200;
 const FIRST_BUSY_PAUSE_MS = 2000;
 /** About 6 seconds of pauses, which outlasts a burst. In a lasting overload, each retry takes time from the calls that are served. */
 const BUSY_RETRIES_MAX = 2;
+/** A call fails at once if an overloaded node asks for a longer pause than its retries would take. */
+const RETRY_AFTER_S_MAX = 10;
 /** The pause after a refusal by a node that is out of service. It grows by this much each time. */
 const REFUSAL_PAUSE_MS = 50;
 /** About 10 seconds of pauses, in which a balancer's health check drops the node. */
@@ -50,6 +52,8 @@ export class Budget {
   lastFailure?: Failure;
   /** How many attempts were abandoned because a node was silent. */
   abandoned = 0;
+  /** The `Retry-After` of the last response. */
+  retryAfterS = 0;
 
   /** `rounds` is how often each address may be tried. `keyLifeMs` is how long the server recognizes a repetition. */
   constructor(
@@ -139,6 +143,7 @@ export class Transport {
           continue;
         }
         base = this.avoid(base);
+        if (failed.code && budget.retryAfterS > RETRY_AFTER_S_MAX) throw failed;
         if (failed.silent) budget.noteAbandoned();
         if (failed.refused) {
           if (refused === REFUSALS_MAX) throw failed;
@@ -176,6 +181,7 @@ export class Transport {
         dataType: '其他',
         timeout: request.timeoutMs ?? Math.min(REQUEST_TIMEOUT_MS, remainingMs),
         success: ({ statusCode, data, header }) => {
+          budget.retryAfterS = Number(headerOf(header, 'retry-after'));
           const refusal = refusalOf(header);
           if (refusal) reject(refusal);
           else resolve({ status: statusCode, text: data as string, requestID: headerOf(header, 'x-request-id') });

@@ -10,9 +10,9 @@ const { httpPost } = require('../load/generator');
 
 /**
  * @typedef {{name: string, user: import('../load/shop').User, event: object}} Call
- * @typedef {{body?: Buffer, code?: string, message?: string}} Reply The body of a success, or the code of a failure.
+ * @typedef {{body?: Buffer, code?: string, message?: string, retryAfterS?: number}} Reply The body of a success, or the code of a failure.
  * @typedef {{socket: net.Socket, settle?: (reply: Reply) => void}} Connection
- * @typedef {{localAddress?: string, servername?: string, secureContext?: tls.SecureContext}} SocketOptions A context selects TLS.
+ * @typedef {{localAddress?: string, servername?: string, timeout?: number, rejectUnauthorized?: boolean, secureContext?: tls.SecureContext}} SocketOptions A context selects TLS.
  */
 
 const CALL_TIMEOUT_MS = 60_000;
@@ -20,6 +20,7 @@ const ROUNDS = 3;
 const FIRST_PAUSE_MS = 200;
 const BUSY_RETRIES_MAX = 2;
 const FIRST_BUSY_PAUSE_MS = 2000;
+const RETRY_AFTER_S_MAX = 10;
 const NO_WORKER = 'FUNCTION_EXCEED_RESOURCE_LIMIT';
 const BUSY_CODES = [NO_WORKER, 'EXCEED_CONCURRENT_REQUEST_LIMIT'];
 const NO_RESPONSE = 'no response';
@@ -38,10 +39,10 @@ const READ_BUFFER = Buffer.alloc(65_536);
  * @returns {Reply}
  */
 function replyOf(response) {
-  const [status, body] = [response.toString('latin1', 9, 12), response.subarray(response.indexOf('\r\n\r\n') + 4)];
-  if (status === '200') return { body };
-  const message = body.toString();
-  return { code: /"code":"(\w+)"/.exec(message)?.[1] ?? `HTTP ${status}`, message };
+  if (response.toString('latin1', 9, 12) === '200') return { body: response.subarray(response.indexOf('\r\n\r\n') + 4) };
+  const text = response.toString();
+  const [message, retryAfterS] = [text.slice(text.indexOf('\r\n\r\n') + 4), Number(/\r\nretry-after: (\d+)/.exec(text)?.[1])];
+  return { code: /"code":"(\w+)"/.exec(message)?.[1] ?? `HTTP ${text.slice(9, 12)}`, message, retryAfterS };
 }
 
 /** The keep-alive connections to one address. */
@@ -128,7 +129,7 @@ class Phones {
 
   /**
    * @param {number[]} ports Calls are spread over them.
-   * @param {SocketOptions & {retries?: boolean}} options
+   * @param {SocketOptions & {retries?: boolean | 'always'}} options `always` ignores `Retry-After`, as the client of release 0.4.0 does.
    */
   constructor(ports, { retries = true, ...options } = {}) {
     this.pools = ports.map((port) => new Pool(port, options));
@@ -158,6 +159,7 @@ class Phones {
       } else if (TRANSIENT_CODES.includes(code) && ++tried < ROUNDS * count) {
         pauseMs = tried % count === 0 ? FIRST_PAUSE_MS * 2 ** (tried / count - 1) : 0;
       }
+      if (this.retries !== 'always' && Number(reply.retryAfterS) > RETRY_AFTER_S_MAX) pauseMs = undefined;
       if (pauseMs === undefined || !this.retries || pool.isClosed || performance.now() + pauseMs >= deadline) return { ...reply, requests };
       await sleep(pauseMs);
     }

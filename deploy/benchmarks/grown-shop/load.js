@@ -13,7 +13,7 @@ const { WRONG_ANSWER, browse } = require('./app');
  * @property {number} rate Visits per second.
  * @property {number} seconds Rounded up.
  * @property {import('./app').Visit} [visit]
- * @property {boolean} [retries]
+ * @property {boolean | 'always'} [retries]
  * @property {boolean} [abandons] Waits at the end only as long as an answer can be timely.
  * @property {(calmSeconds: number) => boolean} [isDone] Asked each second, with the time since the last failed or late visit.
  */
@@ -23,6 +23,8 @@ const PROGRESS_SECONDS = 5;
 const EXAMPLE_LENGTH = 600;
 /** A generator that is late must still read answers, or each overdue visit opens a connection and delays it further. */
 const VISITS_BETWEEN_READS = 32;
+/** Loads that measure a rate send in steps of this length, because each wakeup costs as much as a request. */
+const TICK_MS = 5;
 
 /** @param {string} text */
 const progress = (text) => console.error(`${String(Math.round(process.uptime())).padStart(5)} s  ${text}`);
@@ -104,13 +106,13 @@ const describe = ({ timely_per_s, errors, p50_ms, p99_ms }) =>
  * @param {Load} load
  */
 async function offer(shop, { work, rate, seconds: secondsMax, visit = browse, retries, abandons, isDone }) {
-  const [phones, shares, tally] = [new Phones(shop.ports, { retries }), meterCpu(shop.pids), new Tally()];
+  const [phones, shares, tally] = [new Phones(shop.ports, { retries, ...abandons && { timeout: 0 } }), meterCpu(shop.pids), new Tally()];
   const [delays, intervals] = [/** @type {number[]} */ ([]), /** @type {ReturnType<Tally['between']>[]} */ ([])];
   let [seconds, visits, pending, isOver] = [0, 0, 0, false];
   do {
     const from = tally.began + 1000 * seconds++;
     for (const due of Float64Array.from({ length: Math.round(rate * seconds) - visits }, () => from + 1000 * Math.random()).sort()) {
-      while (performance.now() < due) await sleep(Math.ceil(due - performance.now()));
+      while (performance.now() < due) await sleep(Math.max(abandons ? TICK_MS : 0, Math.ceil(due - performance.now())));
       if (visits % VISITS_BETWEEN_READS === 0) await readSockets();
       delays.push(performance.now() - due);
       pending++;

@@ -8,7 +8,7 @@ const { APP } = require('../endurance/shop');
 const { parseOptions } = require('../load/compare');
 const { drill } = require('./drill');
 const { growth, imported } = require('./indexes');
-const { overload, purchases } = require('./overload');
+const { excess, highest, overload, purchases } = require('./overload');
 const { sale } = require('./sale');
 const { prepare, startCopy } = require('./shop');
 
@@ -28,6 +28,8 @@ const ROWS = {
   growth: [growth, { orders: '2000000', seconds: '1800', rate: '100', indexes: 'none', loaded: '200' }],
   imported: [imported, { orders: '2000000', seconds: '300', rate: '100', indexes: 'none' }],
   overload: [overload, { orders: '200000', seconds: '20', rate: '0' }],
+  highest: [highest, { orders: '200000', seconds: '20', rate: '0' }],
+  excess: [excess, { orders: '200000', seconds: '20', rate: '0' }],
   purchases: [purchases, { orders: '200000', seconds: '20', rate: '0' }],
   sale: [sale, { orders: '200000', seconds: '5', rate: '200' }],
   drill: [drill, { orders: '20000', seconds: '90', rate: '100', nodes: '3' }],

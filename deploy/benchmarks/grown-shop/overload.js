@@ -1,4 +1,4 @@
-// The rows `overload` and `purchases`: the highest rate, and what remains of it when three times as much is offered.
+// The row `overload` and its parts: the highest rate, and what remains of it when three times as much is offered.
 'use strict';
 
 const { PURCHASE, purchase } = require('./app');
@@ -15,6 +15,10 @@ const PRECISION = 1.06;
 const STEP_SECONDS = 4;
 /** Without this limit, a queue would hide the excess of a short step. */
 const P99_MS_MAX = 500;
+/** The share of a step's rate that must be answered during its second half. */
+const ANSWERED_MIN = 0.95;
+/** @type {[import('./load').Load['retries'], string][]} */
+const CLIENTS = [[false, 'without retries'], [true, 'with retries'], ['always', 'with the retries of client 0.4.0']];
 
 /** @param {Context} context */
 async function findHighest({ shop, seconds, save }) {
@@ -22,14 +26,14 @@ async function findHighest({ shop, seconds, save }) {
   const step = async (rate) => {
     const run = await offer(shop, { work: 'Step', rate, seconds: Math.min(STEP_SECONDS, seconds), retries: false, abandons: true });
     save('step', run);
-    if (run.errors === 0 && Number(run.p99_ms) <= P99_MS_MAX) return run;
+    if (run.errors === 0 && Number(run.p99_ms) <= P99_MS_MAX && run.timely_per_s >= ANSWERED_MIN * rate) return run;
     await shop.settle();
   };
   let [best, passed, failed] = [{}, 0, Infinity];
   for (let rate = FIRST_RATE; failed / passed > PRECISION;) {
     if (rate < RATE_MIN) throw new Error(`no rate down to ${RATE_MIN} calls a second was served in time; stop other programs, or pass --rate`);
-    // The first failure must repeat, because one stall would understate the rate and so flatter every share of it.
-    const run = await step(rate) ?? (failed === Infinity && await step(rate));
+    // A failure must repeat, because one stall would understate the rate and so flatter every share of it.
+    const run = await step(rate) ?? await step(rate);
     if (run) [best, passed] = [run, rate];
     else failed = rate;
     rate = failed === Infinity ? rate * RATE_GROWTH : passed ? Math.sqrt(passed * failed) : rate / 2;
@@ -45,7 +49,8 @@ async function findHighest({ shop, seconds, save }) {
 async function begin(context) {
   const { shop, wechat, rate } = context;
   await shop.open(wechat);
-  await shop.warmUp(rate ? rate * PURCHASE_LOADS[0] : FIRST_RATE);
+  // The code of the functions is still being optimized after the first round.
+  for (let round = 0; round < 2; round++) await shop.warmUp(rate ? rate * PURCHASE_LOADS[0] : FIRST_RATE);
   return rate || findHighest(context);
 }
 
@@ -61,23 +66,32 @@ async function offerPurchases({ shop, seconds, save }, highest) {
   }
 }
 
-/** @type {import('./main').Row} */
-async function overload(context) {
+/**
+ * Returns the highest rate.
+ * @param {Context} context
+ */
+async function offerExcess(context) {
   const { shop, wechat, seconds, save } = context;
   // The first use of `fetch`, which sends the notices, would stall the generator.
   await (await fetch(`${shop.url}/healthz`)).arrayBuffer();
   const highest = await begin(context);
-  for (const retries of [false, true]) {
+  for (const [retries, client] of CLIENTS) {
     await shop.settle();
     const orders = await placeOrders(shop, seconds);
-    const work = `${OVERLOAD} times the highest rate, ${retries ? 'with' : 'without'} retries`;
+    const work = `${OVERLOAD} times the highest rate, ${client}`;
     const [run, sent] = await Promise.all([offer(shop, { work, rate: OVERLOAD * highest, seconds, retries, abandons: true }), sendNotices(wechat, orders)]);
     save('overload', { ...run, highest, notices: await checkDelivery(shop, sent) });
   }
-  await offerPurchases(context, highest);
+  return highest;
 }
 
 /** @type {import('./main').Row} */
+const overload = async (context) => offerPurchases(context, await offerExcess(context));
+/** @type {import('./main').Row} */
+const search = async (context) => void await begin(context);
+/** @type {import('./main').Row} */
+const excess = async (context) => void await offerExcess(context);
+/** @type {import('./main').Row} */
 const purchases = async (context) => offerPurchases(context, await begin(context));
 
-module.exports = { overload, purchases };
+module.exports = { excess, highest: search, overload, purchases };

@@ -2,8 +2,10 @@
 'use strict';
 
 const { execFileSync, spawn } = require('node:child_process');
+const { once } = require('node:events');
 const fs = require('node:fs');
 const tls = require('node:tls');
+const { Worker } = require('node:worker_threads');
 const { Phones } = require('../busy-day/phones');
 const { APP, waitFor } = require('../endurance/shop');
 const { httpPost } = require('../load/generator');
@@ -30,7 +32,8 @@ async function serveTls(shop) {
   const env = { ...process.env, YUNBASE_TLS_CERT_FILE: cert, YUNBASE_TLS_KEY_FILE: key, YUNBASE_PUBLIC_URL: `https://localhost:${shop.ports[0]}` };
   const { pid } = spawn(yunbase, ['serve', '--config', `${dir}/yunbase.toml`], { env, stdio: ['ignore', 'ignore', fs.openSync(`${dir}/node.log`, 'a')] });
   shop.pids = [Number(pid)];
-  return { servername: 'localhost', secureContext: tls.createSecureContext({ ca: fs.readFileSync(cert) }) };
+  // Checking the certificate is the phones' work, and must not take the node's cores.
+  return { servername: 'localhost', rejectUnauthorized: false, secureContext: tls.createSecureContext({ ecdhCurve: 'X25519:P-256' }) };
 }
 
 /**
@@ -56,7 +59,8 @@ async function signIn(shop, phone, openid) {
 async function sale({ shop, wechat, rate, seconds, save }) {
   const [count, countMax] = [rate * Math.ceil(seconds), shop.data.callers - REGULARS];
   if (count > countMax) throw new Error(`the sale has ${count} phones, but ${shop.orders} orders allow ${countMax}; lower --rate or --seconds`);
-  await shop.open(wechat, REGULARS);
+  const [url] = await once(new Worker(require.resolve('./sign-ins'), { workerData: { apps: { [APP.appid]: APP.secret } } }), 'message');
+  await shop.open({ ...wechat, url }, REGULARS);
   const secure = await serveTls(shop);
   const regulars = new Phones(shop.ports, secure);
   await waitFor('the node to serve HTTPS', async () => {

@@ -5,7 +5,7 @@ source "$(dirname "$0")/../suite.sh"
 
 IFS=, read -ra rows <<<"${BENCH_ONLY:-growth,imported,overload,sale,drill}"
 for row in "${rows[@]}"; do
-  [[ $row =~ ^(growth|imported|overload|purchases|sale|drill)$ ]] || fail "grown-shop has no row '$row'; --help lists the rows"
+  [[ $row =~ ^(growth|imported|overload|highest|excess|purchases|sale|drill)$ ]] || fail "grown-shop has no row '$row'; --help lists the rows"
 done
 [[ ${BENCH_ORDERS:-} != *' '* ]] || fail "grown-shop takes one --orders, not '$BENCH_ORDERS'"
 isolated=(unshare --net --pid --fork --mount-proc --kill-child)

@@ -28,12 +28,13 @@ mod timers;
 mod unawaited_test;
 
 use std::path::PathBuf;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
 use tokio::sync::oneshot;
 use tokio::time::timeout_at;
 pub use yunbase_functions_types::Gateway;
+use yunbase_load::{Bottleneck, Forecast};
 
 pub(crate) use self::budget::Charge;
 pub(crate) use self::compiled::Compiled;
@@ -91,6 +92,10 @@ pub struct Runner {
     group: Option<Group>,
     /// How many running calls are above those made through this handle.
     depth: u32,
+    /// The policy setting `hold_connections`, for the calls made through this handle.
+    holds_connections: bool,
+    is_urgent: bool,
+    caller: Option<Weak<()>>,
 }
 
 /// Derived from secrets, so it is never shown.
@@ -134,6 +139,9 @@ impl Runner {
             pool,
             group: None,
             depth: 0,
+            holds_connections: false,
+            is_urgent: false,
+            caller: None,
         })
     }
 
@@ -175,6 +183,20 @@ impl Runner {
         runner
     }
 
+    /// The same runner, for calls that go before others of their depth, even into a full queue. The caller bounds their number.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn urgent(self, is_urgent: bool) -> Self {
+        Self { is_urgent, ..self }
+    }
+
+    /// The same runner, for calls that do not start after a long wait if `caller` is gone.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn awaited_by(self, caller: Option<Weak<()>>) -> Self {
+        Self { caller, ..self }
+    }
+
     /// The same runner, for versions that may share workers with the others of `group`. They must be of one environment and have the
     /// same secrets. With `None`, or where a version cannot share, it runs in processes of its own.
     #[doc(hidden)]
@@ -183,6 +205,14 @@ impl Runner {
         let mut runner = self.clone();
         runner.group = group.map(|group| Group(group.into()));
         runner
+    }
+
+    /// The same runner. If `is_on`, its calls keep their instances while a connection may still reply to them.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn holding_connections(mut self, is_on: bool) -> Self {
+        self.holds_connections = is_on;
+        self
     }
 
     /// Why a version does not run in shared workers, once that has been tried.
@@ -200,6 +230,8 @@ impl Runner {
     fn job(&self, deadline: Instant) -> (Job, oneshot::Receiver<(Answer, Observed)>) {
         let (mut job, answer) = Job::new(deadline);
         (job.is_nested, job.depth) = (self.depth > 0, self.depth);
+        (job.is_urgent, job.caller) = (self.is_urgent, self.caller.clone());
+        job.holds_connections = self.holds_connections;
         (job, answer)
     }
 
@@ -302,12 +334,23 @@ impl Runner {
         self.pool.retire(is_over);
     }
 
-    /// How long the oldest call has waited for a worker, among the versions that `is_meant` accepts. It is [`Duration::MAX`]
-    /// if a shared worker's queue would refuse a call.
+    /// How long the oldest call has waited for a worker, among the versions that `is_meant` accepts.
     #[doc(hidden)]
     pub fn queue_delay(&self, is_meant: impl Fn(&Version) -> bool) -> Duration {
         let shared = self.shared.queue_delay(&is_meant);
         shared.max(self.pool.queue_delay(is_meant))
+    }
+
+    /// Whether to refuse a call of `function` that has the queues in `forecast` before it. `is_meant` accepts its versions.
+    #[doc(hidden)]
+    pub fn shed(
+        &self,
+        function: &str,
+        is_meant: impl Fn(&Version) -> bool,
+        forecast: Forecast,
+    ) -> Option<Bottleneck> {
+        let shared = self.shared.shed(function, &is_meant, forecast);
+        shared.or_else(|| self.pool.shed(is_meant, forecast))
     }
 
     /// What it is doing.

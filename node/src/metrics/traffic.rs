@@ -2,11 +2,13 @@
 
 use std::sync::Arc;
 
+use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::{Registry, Unit};
 use tokio::sync::watch;
 use yunbase_cluster::monitor::Reachability;
+use yunbase_gateway::Refusals;
 use yunbase_https::Https;
 use yunbase_net::connections::Connections;
 use yunbase_net::port_metrics::PortMetrics;
@@ -17,6 +19,7 @@ pub(crate) struct Traffic {
     pub(crate) connections: Arc<Connections>,
     /// The configured limit of each port.
     pub(crate) connections_max: usize,
+    pub(crate) refusals: Arc<Refusals>,
     pub(crate) ports: PortMetrics,
     pub(crate) https: Option<Arc<Https>>,
     pub(crate) reachability: watch::Receiver<Reachability>,
@@ -25,6 +28,14 @@ pub(crate) struct Traffic {
 impl Traffic {
     pub(super) fn register(&self, page: &mut Registry) {
         self.ports.register(page);
+        let refusals = Family::<_, Counter>::default();
+        for (bottleneck, count) in self.refusals.counts() {
+            refusals
+                .get_or_create(&[("bottleneck", bottleneck)])
+                .inc_by(count);
+        }
+        let help = "Requests that were refused because the node or their function was overloaded";
+        page.register("overload_refusals", help, refusals);
         let help = "Open client connections, including WebSockets";
         page.register("connections", help, gauge(self.connections.open()));
         let help = "The lower of connections_max and what the limit on open files allows";

@@ -1,4 +1,4 @@
-//! Connects alerts to the node, and probes its disks, its certificate, the backups and the payments.
+//! Connects alerts to the node, and probes its disks, its certificate, its load, the backups and the payments.
 
 use std::future::ready;
 use std::sync::Arc;
@@ -23,6 +23,9 @@ use super::certificate;
 use super::replication::Replication;
 use super::services::Services;
 
+/// A node counts as overloaded for this long after a refusal. Its alert stays for longer, so that waves of load do not repeat it.
+const OVERLOADED_FOR: Duration = Duration::from_secs(10);
+const OVERLOAD_ALERT_FOR: Duration = Duration::from_secs(300);
 const PAYMENT_KINDS: [Kind; 3] = [
     Kind::NoticesUndelivered,
     Kind::NoticesRefused,
@@ -94,6 +97,18 @@ pub(super) fn start(node: &Replication, services: &Services) {
             .iter()
             .filter_map(|https| observe_certificate(id, https));
         ready(found.collect())
+    });
+
+    let refusals = services.refusals.clone();
+    alerts.probe("probe-overload", &[Kind::NodeOverloaded], move || {
+        let mut found = Observation::default();
+        let overloaded = Condition::of_node(Kind::NodeOverloaded, id, 0);
+        match refusals.age() {
+            Some(age) if age < OVERLOADED_FOR => found.present.push(overloaded),
+            Some(age) if age < OVERLOAD_ALERT_FOR => found.undecided.push(overloaded),
+            _ => {}
+        }
+        ready(found)
     });
 
     let ages = services.backup_ages.subscribe();

@@ -104,9 +104,10 @@ pub(super) fn serve(
     } else {
         monitoring.clone()
     };
-    let web = routes(node, services, on_http_port)?.merge(echo::routes());
+    let (web, overload) = routes(node, services, on_http_port)?;
+    let web = web.merge(echo::routes());
     let web = gateway::with_no_store(services.tunnels.clone().beside(web));
-    let web = yunbase_net::compression::with_gzip(web);
+    let web = overload.with_early_refusals(yunbase_net::compression::with_gzip(web));
     let mut jobs = vec![serve("http-port", ports.http, web, port("http"))];
     if let Some(listener) = ports.s3 {
         let (files, keys) = (services.files.clone(), services.keys.clone());
@@ -139,7 +140,7 @@ fn routes(
     node: &Replication,
     services: &Services,
     monitoring: axum::Router,
-) -> anyhow::Result<axum::Router> {
+) -> anyhow::Result<(axum::Router, Arc<gateway::OverloadControl>)> {
     let links = Links::of_cluster(node.map.clone());
     let access = StorageAccess::new(node.fail_fast(), node.config.request_timeout)
         .with_policies(node.map.clone());
@@ -152,6 +153,7 @@ fn routes(
     let thumbnails = thumbnails(node);
     let (app_routes, state) = app_routes(node, services, files.clone(), thumbnails.clone())?;
     let app_routes = app_routes.layer(axum::Extension(backends));
+    let overload = overload(node, services, state.clone()).start();
     let trials = gateway::trial_routes(state, services.auth.clone(), authenticator.clone());
     let traces = TraceService {
         recorder: node.router.recorder().clone(),
@@ -168,7 +170,10 @@ fn routes(
     let wechat = wechat::mount(node, services, authenticator.clone(), app_routes);
     let inside = gateway::with_named_errors(wechat.routes.clone());
     services.inside.open(with_public_url(node, inside));
-    let for_apps = wechat.routes.merge(services.realtime.routes());
+    let for_apps = overload
+        .clone()
+        .around(wechat.routes)
+        .merge(services.realtime.routes());
     let for_apps = relay::refusing_when_withdrawn(for_apps, node.map.fitness().clone())
         .merge(operators::wechat_sign_in::router(
             services.operators.clone(),
@@ -272,7 +277,24 @@ fn routes(
         .relay
         .clone()
         .around(with_public_url(node, for_apps));
-    Ok(with_public_url(node, for_operators.merge(console)).merge(for_apps))
+    let routes = with_public_url(node, for_operators.merge(console)).merge(for_apps);
+    Ok((routes, overload))
+}
+
+fn overload(
+    node: &Replication,
+    services: &Services,
+    state: gateway::GatewayState,
+) -> gateway::Overload {
+    let (enforcer, connections) = (services.enforcer.clone(), services.connections.clone());
+    let connections_max = node.config.connections_max.min(connections.total_max());
+    gateway::Overload {
+        state,
+        salt: node.identity.cluster_id.clone(),
+        sharing: Box::new(move |env| enforcer.waiting(env)),
+        lacks_connections: Box::new(move || connections.open() > connections_max / 4 * 3),
+        refusals: services.refusals.clone(),
+    }
 }
 
 fn backends(node: &Replication, services: &Services) -> Arc<gateway::Backends> {
@@ -474,6 +496,7 @@ fn node_health(node: &Replication, services: &Services) -> NodeHealth {
         traffic: Traffic {
             connections: services.connections.clone(),
             connections_max: node.config.connections_max,
+            refusals: services.refusals.clone(),
             ports: services.port_metrics.clone(),
             https: services.https.clone(),
             reachability: services.reachability.subscribe(),

@@ -62,6 +62,7 @@ pub(super) struct Services {
     pub(super) tunnels: Arc<Tunnels>,
     pub(super) streams: Arc<Connections>,
     pub(super) port_metrics: PortMetrics,
+    pub(super) refusals: Arc<yunbase_gateway::Refusals>,
     pub(super) relay: Arc<Relay>,
     pub(super) reachability: watch::Sender<Reachability>,
     /// The system collections of all environments.
@@ -211,6 +212,7 @@ impl Services {
             tunnels,
             streams: Connections::new(streams_max, per_address_max.min(streams_max.div_ceil(2))),
             port_metrics: PortMetrics::default(),
+            refusals: Arc::default(),
             relay: Relay::new(node.map.clone(), node.endpoints.clone()),
             reachability: watch::Sender::default(),
             key_is_settled: Arc::default(),

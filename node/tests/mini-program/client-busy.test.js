@@ -68,6 +68,14 @@ test('a refused call is not retried after its 60 seconds', async () => {
   assert.deepEqual([sent().length, pauses], [1, []]);
 });
 
+test('a call fails at once if the node asks for a long pause, and the next one tries another address', async () => {
+  const { proxies, pauses, call, sent } = await start(2);
+  Object.assign(proxies[0], { refusals: [NO_WORKER, NO_WORKER], retryAfterS: 30 });
+  await fails(call(), -501004);
+  assert.equal((await call()).result, 1);
+  assert.deepEqual([sent().length, pauses], [2, []]);
+});
+
 test('a call keeps its key once an attempt may have run', async () => {
   const lost = await start(2);
   lost.proxies[0].lose = /one/;

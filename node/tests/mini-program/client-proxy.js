@@ -13,6 +13,8 @@ async function createProxy(target) {
     url: '',
     /** @type {string[]} The codes with which the next requests are refused, as by a node that lacks capacity. */
     refusals: [],
+    /** The `Retry-After` of those refusals. */
+    retryAfterS: 2,
     /** @type {(() => unknown) | undefined} Called when a request is refused. */
     onRefusal: undefined,
     /** @type {RegExp | undefined} The next request whose path or body matches is forwarded, but its response is lost. */
@@ -45,7 +47,7 @@ async function createProxy(target) {
     const code = proxy.refusals.shift();
     if (code) {
       proxy.onRefusal?.();
-      return void response.writeHead(429).end(JSON.stringify({ code, message: 'try again later' }));
+      return void response.writeHead(429, { 'retry-after': proxy.retryAfterS }).end(JSON.stringify({ code, message: 'try again later' }));
     }
     const summary = `${request.url} ${body.subarray(0, 1000)}`;
     const lose = proxy.lose?.test(summary);

@@ -1,4 +1,4 @@
-//! How busy the machine is, and how a busy node divides its time among environments.
+//! How busy the machine is, how a busy node divides its time among environments, and what an overloaded one refuses.
 //!
 //! This crate must never know what the work is. It is internal to the node: nothing in it is a published interface.
 
@@ -7,6 +7,8 @@
 
 mod processors;
 mod shares;
+mod shedder;
 
 pub use processors::{Processors, cores};
 pub use shares::{Late, Share, Shares, Work};
+pub use shedder::{Bottleneck, Forecast, Shedder};

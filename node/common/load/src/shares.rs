@@ -71,6 +71,8 @@ struct State {
 struct Environment {
     queues: [Semaphore; 3],
     turns: AtomicU32,
+    /// Each waiting operation holds a clone.
+    waiters: Arc<()>,
     /// The following are reset by each adjustment.
     cpu_ns: AtomicU64,
     in_turn_ns: AtomicU64,
@@ -98,6 +100,13 @@ impl Default for Shares {
 }
 
 impl Shares {
+    /// How many operations of `env` wait for a turn.
+    pub fn waiting(&self, env: &str) -> usize {
+        let state = self.state.lock();
+        let environment = state.environments.get(env);
+        environment.map_or(0, |environment| Arc::strong_count(&environment.waiters) - 1)
+    }
+
     /// Notes an operation of `env`, and returns its place.
     pub fn of(&self, env: &str, work: Work) -> Share {
         let (hash, now) = (self.hasher.hash_one(env), Instant::now());
@@ -173,6 +182,7 @@ impl Default for Environment {
         Self {
             queues: [(); 3].map(|()| Semaphore::new(PERMITS as usize)),
             turns: AtomicU32::new(turns_max()),
+            waiters: Arc::default(),
             cpu_ns: AtomicU64::new(0),
             in_turn_ns: AtomicU64::new(0),
             has_queued: AtomicBool::new(false),
@@ -191,6 +201,7 @@ impl Environment {
             return Some(turn);
         }
         self.has_queued.store(true, Relaxed);
+        let _waiter = self.waiters.clone();
         queue.acquire_many(permits).await.ok()
     }
 

@@ -67,6 +67,12 @@ impl Enforcer {
         })
     }
 
+    /// How many operations of `env` wait for its fair share.
+    #[doc(hidden)]
+    pub fn waiting(&self, env: &str) -> usize {
+        self.shares.waiting(env)
+    }
+
     /// Whether an invoke rule admits a new user who has signed in by one of `login_types`.
     pub async fn admits_any(
         &self,

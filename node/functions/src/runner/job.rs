@@ -1,6 +1,6 @@
 //! A call on its way to a worker, and the way back for its answer.
 
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
 use tokio::sync::oneshot;
@@ -13,6 +13,8 @@ pub(super) type Answer = Result<Completion, CallError>;
 /// How long a call waits for another call's timer. A nested one has a parent with a time limit of a few seconds.
 const WAIT_MAX: Duration = Duration::from_secs(5);
 const NESTED_WAIT_MAX: Duration = Duration::from_secs(1);
+/// A call starts without its caller for this long, because apps send some calls just before they close.
+const UNAWAITED_MAX: Duration = Duration::from_secs(3);
 
 /// Without an invocation or a request it only wants the function loaded.
 #[derive(Debug)]
@@ -25,6 +27,12 @@ pub(crate) struct Job {
     pub(crate) is_nested: bool,
     /// How many running calls are above it.
     pub(super) depth: u32,
+    /// The policy setting `hold_connections`.
+    pub(crate) holds_connections: bool,
+    /// Whether it goes before others of its depth.
+    pub(super) is_urgent: bool,
+    /// Gone once the client has disconnected. `None` if that does not matter.
+    pub(super) caller: Option<Weak<()>>,
     /// When its request reached the node.
     pub(crate) arrived: Instant,
     pub(crate) queued: Instant,
@@ -46,6 +54,9 @@ impl Job {
             request: None,
             is_nested: false,
             depth: 0,
+            holds_connections: false,
+            is_urgent: false,
+            caller: None,
             arrived: now,
             queued: now,
             observed: Observed::default(),
@@ -76,7 +87,22 @@ impl Job {
         then - self.queued < wait_max.min((self.deadline - self.queued) / 2)
     }
 
+    /// Whether it waits in the order of arrival, and is refused by a long queue.
+    pub(super) fn is_ordinary(&self) -> bool {
+        !self.is_nested && !self.is_urgent
+    }
+
+    /// Higher ones go first in the queue of a version.
+    pub(super) fn priority(&self) -> (u32, bool) {
+        (self.depth, self.is_urgent)
+    }
+
     pub(super) fn is_wanted(&self, now: Instant) -> bool {
-        !self.reply.is_closed() && self.deadline > now
+        let is_abandoned = self
+            .caller
+            .as_ref()
+            .is_some_and(|caller| caller.strong_count() == 0)
+            && now > self.queued + UNAWAITED_MAX;
+        !self.reply.is_closed() && self.deadline > now && !is_abandoned
     }
 }

@@ -16,7 +16,7 @@ use parking_lot::Mutex;
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout_at};
-use yunbase_load::Processors;
+use yunbase_load::{Bottleneck, Forecast, Processors};
 
 use self::group::Group;
 pub(crate) use self::place::Place;
@@ -72,7 +72,7 @@ pub(super) struct Pool {
     findings: Arc<Findings>,
     /// Workers that have left the pool and are finishing work that was not awaited.
     draining: Semaphore,
-    /// Bytes that waiting calls may still hold: outer ones, and nested ones.
+    /// Bytes that waiting calls may still hold: ordinary ones, and the others.
     queue_room: [Arc<Semaphore>; 2],
     /// A call has begun to wait.
     queued: Arc<Notify>,
@@ -208,10 +208,11 @@ impl Pool {
                 group.reuse(&self.findings, Pressure::Refusing, now);
             }
             self.admit(&state, &state.groups[&version.id], &job)
-        })?;
+        });
         let Some(group) = state.groups.get_mut(&version.id) else {
             return Err(stopping().reason);
         };
+        let room = room.inspect_err(|_| group.shedder.overflowed(now))?;
         let number = job.number;
         group.push(job, room);
         group.reuse(&self.findings, Pressure::MayGrow, now);
@@ -222,7 +223,7 @@ impl Pool {
         Ok(Placed::Waiting(number))
     }
 
-    /// Decides whether a call may wait. A nested one was admitted with its parent, and meets only the bound on the node's memory.
+    /// Decides whether a call may wait. A nested or urgent one meets only the bound on the node's memory.
     fn admit(
         &self,
         state: &State,
@@ -234,10 +235,10 @@ impl Pool {
             Err(Reason::Overloaded(text))
         };
         let max = self.limits.queue_max;
-        if !job.is_nested && group.outer_queue().0 >= max {
+        if job.is_ordinary() && group.outer_queue().0 >= max {
             return refuse(&format!("the queue limit is {max}"));
         }
-        if !job.is_nested
+        if job.is_ordinary()
             && !job.is_preparation()
             && let Some(wait) = state.excessive_wait(group, job)
         {
@@ -248,7 +249,7 @@ impl Pool {
         let calls_max = WAITING_CALLS_MAX.max(max.saturating_add(max / 2));
         let bytes = job.invocation.as_ref().map_or(0, |it| it.event.len());
         let bytes = u32::try_from(bytes.max(WAITING_BYTES_MAX / calls_max)).unwrap_or(u32::MAX);
-        let room = self.queue_room[usize::from(job.is_nested)].clone();
+        let room = self.queue_room[usize::from(!job.is_ordinary())].clone();
         match room.try_acquire_many_owned(bytes) {
             Ok(room) => Ok(Some(room)),
             // Other functions must not shut this one out.
@@ -323,6 +324,21 @@ impl Pool {
             .filter(|group| is_meant(&group.version));
         let oldest = groups.filter_map(|group| group.outer_queue().1).min();
         oldest.map_or(Duration::ZERO, |queued| queued.elapsed())
+    }
+
+    pub(super) fn shed(
+        &self,
+        is_meant: impl Fn(&Version) -> bool,
+        forecast: Forecast,
+    ) -> Option<Bottleneck> {
+        let mut state = self.state.lock();
+        let groups = state.groups.values_mut();
+        groups
+            .filter(|group| !group.is_retired && is_meant(&group.version))
+            .find_map(|group| {
+                let waiting = group.outer_queue().0;
+                forecast.judge(&mut group.shedder, waiting, Instant::now())
+            })
     }
 
     pub(super) fn facts(&self) -> RunnerFacts {

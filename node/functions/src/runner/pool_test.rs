@@ -1,10 +1,11 @@
 //! Who gets a worker, who waits, and when workers end.
 
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
 use futures::future::join_all;
 use serde_json::json;
+use yunbase_load::{Bottleneck, Forecast};
 
 use super::kit_test::{Kit, LONG, invocation};
 use crate::call::{CallError, Reason, Version};
@@ -263,4 +264,70 @@ async fn a_call_does_not_start_without_time_to_finish() {
     assert!(matches!(late.unwrap_err().reason, Reason::NotStarted(_)));
     assert_eq!(first, process);
     assert_eq!(kit.value(&function, json!(0)).await, process);
+}
+
+#[tokio::test]
+async fn a_function_at_its_capacity_sheds_only_its_own_calls_and_serves_an_urgent_one_first() {
+    const COUNTS: &str = "let begun = 0;
+    exports.main = async (ms) => {
+        const number = ++begun;
+        await new Promise((done) => setTimeout(done, ms));
+        return number;
+    };";
+    // A shared worker runs 200 calls of a version, and its queue takes three quarters of `queue_max`.
+    let cases = [(false, 8), (true, 6)].map(async |(is_shared, queue_max)| {
+        let kit = Kit::sharing(is_shared, |options| {
+            options.limits.workers_per_version_max = 1;
+            options.limits.queue_max = 8;
+        })
+        .await;
+        let slow = Arc::new(Version {
+            concurrency: 200,
+            ..kit.package("slow", &[("index.js", COUNTS)])
+        });
+        let quick = kit.function("quick", SLEEPS);
+        let start = |runner: super::Runner, ms: u32| {
+            let version = slow.clone();
+            tokio::spawn(async move { runner.call(&version, invocation(&json!(ms), "")).await })
+        };
+        let shed = |name: &str| {
+            kit.runner
+                .shed(name, |version| version.id == name, Forecast::new(0.0))
+        };
+        kit.value(&quick, json!(0)).await;
+        for running in 1..=200 {
+            start(
+                kit.runner.clone(),
+                if running == 200 { 4500 } else { 100_000 },
+            );
+            until(&kit, |facts| facts.waiting == 0).await;
+            tokio::time::sleep(Duration::from_millis(2)).await;
+        }
+        let abandoned = start(kit.runner.clone().awaited_by(Some(Weak::new())), 0);
+        let queued: Vec<_> = (2..queue_max)
+            .map(|_| start(kit.runner.clone(), 0))
+            .collect();
+        until(&kit, |facts| facts.waiting == queue_max - 1).await;
+        kit.value(&quick, json!(0)).await;
+        start(kit.runner.clone(), 0);
+        until(&kit, |facts| facts.waiting == queue_max).await;
+        assert_eq!(shed("slow"), None, "a burst is queued");
+
+        kit.call(&slow, json!(0)).await.unwrap_err();
+        assert_eq!(
+            ["slow", "quick"].map(shed),
+            [Some(Bottleneck::Function), None]
+        );
+        let urgent = start(kit.runner.clone().urgent(true), 0);
+        assert_eq!(urgent.await.unwrap().unwrap().result, "201");
+        assert!(matches!(
+            abandoned.await.unwrap().unwrap_err().reason,
+            Reason::NotStarted(_)
+        ));
+        for call in queued {
+            call.await.unwrap().unwrap();
+        }
+        assert_eq!(shed("slow"), None);
+    });
+    join_all(cases).await;
 }

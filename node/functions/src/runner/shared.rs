@@ -4,6 +4,7 @@
 //! time. While the cause of a failure is being sought, the suspects run in two further lanes (`suspects`). A call of a version that
 //! cannot share is returned to the caller, who takes it to the pool.
 
+mod backlog;
 mod seat;
 mod suspects;
 
@@ -14,8 +15,9 @@ use std::time::{Duration, Instant};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot};
 use tokio::task::JoinSet;
-use yunbase_load::Processors;
+use yunbase_load::{Bottleneck, Forecast, Processors};
 
+use self::backlog::Backlog;
 pub(crate) use self::seat::Seat;
 use self::suspects::Suspects;
 use super::pace::Pace;
@@ -64,6 +66,7 @@ struct Lane {
     waiting: VecDeque<Entry>,
     waiting_bytes: usize,
     pace: Pace,
+    backlog: Backlog,
     /// The workers that take calls or are starting, oldest first.
     open: Vec<u64>,
 }
@@ -133,7 +136,7 @@ impl Entry {
 
 impl Lane {
     fn oldest(&self) -> Option<Instant> {
-        let admitted = self.waiting.iter().find(|entry| !entry.job.is_nested);
+        let admitted = self.waiting.iter().find(|entry| entry.job.is_ordinary());
         admitted.map(|entry| entry.job.queued)
     }
 
@@ -146,13 +149,13 @@ impl Lane {
     fn admits(&self, entry: &Entry, free: usize, now: Instant) -> bool {
         self.waiting.len() < WAITING_MAX
             && self.waiting_bytes + entry.bytes() <= WAITING_BYTES_MAX
-            && (entry.job.is_nested || self.has_place(free, now))
+            && (!entry.job.is_ordinary() || self.has_place(free, now))
     }
 
-    /// Nested calls go first, since their parents hold places.
+    /// Nested calls go first, since their parents hold places. Urgent ones follow.
     fn push(&mut self, entry: Entry) {
         self.waiting_bytes += entry.bytes();
-        let rank = |job: &Job| (!job.is_nested, job.queued);
+        let rank = |job: &Job| (!job.is_nested, !job.is_urgent, job.queued);
         let before = |other: &Entry| rank(&other.job) <= rank(&entry.job);
         let at = self.waiting.partition_point(before);
         self.waiting.insert(at, entry);
@@ -260,10 +263,14 @@ impl Shared {
         let free = self.free_places(state);
         let lane = state.lanes.entry(id.clone()).or_default();
         if is_new && !lane.admits(&entry, free, Instant::now()) {
+            lane.backlog.overflowed(&lane.waiting, &entry);
             let waiting = lane.waiting.len();
             return entry.refuse(Reason::Overloaded(format!(
                 "this node is at its capacity: {waiting} calls are waiting for a shared worker; retry later"
             )));
+        }
+        if entry.job.is_ordinary() {
+            lane.backlog.offered(&entry);
         }
         lane.push(entry);
         if lane.open.is_empty() {
@@ -340,6 +347,7 @@ impl Shared {
                 let why = "the node's shared workers are busy with calls or with work that calls did not await, or it has no memory for another";
                 late.refuse(Reason::NotStarted(why.into()));
             }
+            lane.backlog.forget_idle(now);
             if let Some(first) = lane.waiting.front() {
                 let (workers, newest) = (lane.open.len(), lane.open.last().copied());
                 queued.push((id.clone(), now - first.job.queued, workers, newest));
@@ -385,7 +393,7 @@ impl Shared {
         workers.flat_map(|worker| worker.packages.clone()).collect()
     }
 
-    /// The wait in the lane whose workers know such a version; [`Duration::MAX`] if it would refuse a call.
+    /// The wait in the lane whose workers know such a version.
     pub(super) fn queue_delay(&self, is_meant: impl Fn(&Version) -> bool) -> Duration {
         let (now, state) = (Instant::now(), self.state.lock());
         let is_served =
@@ -394,12 +402,28 @@ impl Shared {
             let mut workers = lane.open.iter().filter_map(|id| state.workers.get(id));
             !lane.waiting.is_empty() && workers.any(|worker| worker.versions.iter().any(is_served))
         };
-        match state.lanes.values().find(serves) {
-            Some(lane) if !lane.has_place(self.free_places(&state), now) => Duration::MAX,
-            lane => (lane.and_then(Lane::oldest)).map_or(Duration::ZERO, |queued| {
-                now.saturating_duration_since(queued)
-            }),
-        }
+        let oldest = state.lanes.values().find(serves).and_then(Lane::oldest);
+        oldest.map_or(Duration::ZERO, |queued| {
+            now.saturating_duration_since(queued)
+        })
+    }
+
+    pub(super) fn shed(
+        &self,
+        function: &str,
+        is_meant: impl Fn(&Version) -> bool,
+        forecast: Forecast,
+    ) -> Option<Bottleneck> {
+        let mut state = self.state.lock();
+        let State {
+            lanes, excluded, ..
+        } = &mut *state;
+        let is_served =
+            |version: &Version| is_meant(version) && !excluded.contains_key(&version.id);
+        lanes.values_mut().find_map(|lane| {
+            lane.backlog
+                .shed(&lane.waiting, function, is_served, forecast)
+        })
     }
 
     /// Adds its workers and calls to those of the pool.

@@ -7,6 +7,7 @@ mod disks;
 pub mod echo;
 mod environment;
 mod functions;
+mod overload;
 mod payments;
 mod public_url;
 
@@ -130,6 +131,7 @@ impl DoctorService {
                 ));
             }
         }
+        findings.extend(overload::check(self, access).await);
         for env in map.environments.keys() {
             if access.allows(Action::SchemaView, Place::Environment(env)) {
                 let policy = self.map.policy(env).unwrap_or_default();

@@ -169,7 +169,7 @@ pub(super) fn is_access_token(token: &str) -> bool {
 }
 
 /// The `aud` of a token, unproven.
-fn audience(token: &str) -> Option<String> {
+pub(super) fn audience(token: &str) -> Option<String> {
     #[derive(serde::Deserialize)]
     struct Claims {
         aud: Audience,

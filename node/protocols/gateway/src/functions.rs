@@ -32,7 +32,7 @@ use crate::envelope::Answer;
 use crate::handler::{DeadlineExtension, Trace};
 use crate::params::{Params, wrong};
 use crate::rest::{Proving, credentials, method};
-use crate::{GatewayState, operator, wechat};
+use crate::{GatewayState, operator, overload, wechat};
 
 /// The one action.
 pub(crate) const INVOKE: &str = "functions.invokeFunction";
@@ -62,6 +62,7 @@ pub(super) async fn dispatch(
     }
     let function = params.text("function_name")?;
     let function = function.ok_or_else(|| wrong("function_name", "a function name"))?;
+    overload::admit_call(parts, &context.env, &function)?;
     let verified = verify_in(state, gate, context, &function).await?;
     let event = match params.raw("request_data") {
         None => Bytes::new(),
@@ -125,7 +126,7 @@ pub(super) async fn answer(
         deadline,
         request_id,
     };
-    refuse_if_overloaded(state, parts, &context, name)?;
+    overload::admit_call(parts, &context.env, name)?;
     let verified = verify_in(state, &gate, &context, name).await?;
     if name.is_empty() || name.contains('/') {
         let message = "functions are called at `/v1/functions/{name}`; for a path of an HTTP function, add `?webfn=true`";
@@ -151,31 +152,10 @@ pub(super) async fn answer(
     Ok(Answer::of(text_of(result)))
 }
 
-/// Refuses a user's call that the function's queue would refuse, before the checks that cost most. A repeated call passes, because
-/// its outcome may be stored.
-fn refuse_if_overloaded(
-    state: &GatewayState,
-    parts: &Parts,
-    context: &CallContext<'_>,
-    name: &str,
-) -> Result<(), Failure> {
-    let headers = &parts.headers;
-    let is_first = !headers.contains_key(IDEMPOTENCY_KEY)
-        || headers.get(ATTEMPT).is_some_and(|attempt| attempt == "1");
-    let is_full = || {
-        (state.functions.as_ref())
-            .is_some_and(|door| door.calls.queue_delay(&context.env, name) == Duration::MAX)
-    };
-    if is_first && matches!(context.caller, Caller::User(_)) && is_full() {
-        let message =
-            "this node is at its capacity: the queue for a shared worker is full; retry later";
-        return Err(Failure::new(
-            ErrorCode::FunctionExceedResourceLimit,
-            message,
-            Retry::Safe,
-        ));
-    }
-    Ok(())
+/// Whether no earlier request can have run this call.
+pub(crate) fn is_first_attempt(Parts { headers, .. }: &Parts) -> bool {
+    !headers.contains_key(IDEMPOTENCY_KEY)
+        || headers.get(ATTEMPT).is_some_and(|attempt| attempt == "1")
 }
 
 /// Verifies the caller of `context` for a call of the function `name`.

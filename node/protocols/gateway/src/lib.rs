@@ -21,6 +21,7 @@ mod leases;
 mod no_store;
 mod operator;
 mod outgoing;
+mod overload;
 mod params;
 mod rest;
 mod signature;
@@ -55,6 +56,8 @@ use yunbase_realtime::Tickets;
 pub use self::function_hosts::with_function_hosts;
 pub use self::handler::with_traced_sign_ins;
 pub use self::no_store::with_no_store;
+#[doc(hidden)]
+pub use self::overload::{Control as OverloadControl, Overload, Refusals};
 pub use self::streams::Backends;
 pub use self::trials::trial_routes;
 pub use self::unknown::with_named_errors;

@@ -48,6 +48,8 @@ pub enum Kind {
     FunctionFailing,
     /// The value is the time of the next run, and the detail is the name of the timer.
     TimerAhead,
+    /// The node refuses requests for lack of capacity.
+    NodeOverloaded,
     /// A kind of a later release. It is ignored.
     #[serde(other)]
     Other,
@@ -64,6 +66,7 @@ impl Kind {
                 | Self::CertificateExpiring
                 | Self::CertificateIncomplete
                 | Self::JobFailing
+                | Self::NodeOverloaded
         )
     }
 

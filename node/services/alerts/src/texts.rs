@@ -146,6 +146,11 @@ fn english(condition: &Condition, time: &str) -> (String, String) {
                 "{value}% of its recent calls failed, the last with {detail}. Run `yunbase fn logs {subject} --errors --env {env}`."
             ),
         ),
+        Kind::NodeOverloaded => (
+            format!("Node {node} is overloaded"),
+            "It refuses some users so that it can serve the others in time. Run `yunbase doctor`."
+                .into(),
+        ),
         Kind::TimerAhead => (
             format!("A timer of function {subject} of environment {env} has stopped"),
             format!(
@@ -266,6 +271,10 @@ fn chinese(condition: &Condition, time: &str) -> (String, String) {
             format!(
                 "近期 {value}% 的调用失败，最近的错误是 {detail}。请运行 `yunbase fn logs {subject} --errors --env {env}`。"
             ),
+        ),
+        Kind::NodeOverloaded => (
+            format!("节点 {node} 过载"),
+            "节点正在拒绝部分用户的请求，以便及时响应其余用户。请运行 `yunbase doctor`。".into(),
         ),
         Kind::TimerAhead => (
             format!("环境 {env} 的云函数 {subject} 的定时触发器已停止"),

@@ -223,7 +223,9 @@ fn missing(method: &Method, action: &str) -> AuthError {
     AuthError::new(reason, format!("{method} {shown} is not supported: {why}"))
 }
 
-pub(crate) fn respond(outcome: AuthResult<Value>, request_id: &str) -> Response<Body> {
+/// The response of a sign-in endpoint.
+#[doc(hidden)]
+pub fn respond(outcome: AuthResult<Value>, request_id: &str) -> Response<Body> {
     let (status, body, retry_after_s) = match outcome {
         Ok(body) => (StatusCode::OK, body, None),
         Err(error) => {

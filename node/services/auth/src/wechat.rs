@@ -90,7 +90,8 @@ impl WechatClient {
         app: &WechatRecord,
         code: &str,
     ) -> AuthResult<WechatUser> {
-        let Ok(_turn) = self.turns.try_acquire() else {
+        // The sign-ins of a sale wait for their turn. The endpoints bound their number.
+        let Ok(Ok(_turn)) = tokio::time::timeout(self.timeout, self.turns.acquire()).await else {
             return Err(unavailable(
                 "too many concurrent requests to WeChat; retry later",
             ));

@@ -4,9 +4,10 @@ mod http;
 mod masked;
 mod once;
 mod refusals;
+mod slow;
 mod span;
 
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, OnceLock, Weak};
 use std::time::{Duration, Instant};
 
 use futures::future::BoxFuture;
@@ -23,11 +24,12 @@ use yunbase_base::system_store::Scope;
 use yunbase_functions::call::Observed;
 use yunbase_functions::{CallError, Completion, Ended, LateOutput, Level, LogLine, Reason};
 use yunbase_insight::{EndedCall, Recorder};
-use yunbase_load::Work;
+use yunbase_load::{Bottleneck, Forecast, Work};
 use yunbase_net::connections::drain::{Drain, Phase};
 
 use self::masked::Code;
 pub(crate) use self::refusals::Refusals;
+use self::slow::SlowCall;
 use crate::engine::Engine;
 use crate::fences::{Attempt, CallFence, Fences};
 use crate::first_attempts::FirstAttempts;
@@ -46,6 +48,11 @@ use crate::sharing::Sharing;
 
 /// Longest that a call waits for a worker before it begins.
 const START_MAX: Duration = Duration::from_secs(10);
+
+tokio::task_local! {
+    /// Gone once the user who makes the current call has disconnected. Other callers may start a call without waiting for it.
+    static CALLER: Option<Weak<()>>;
+}
 
 /// Runs functions for this node's endpoints.
 #[derive(Clone)]
@@ -155,9 +162,9 @@ impl Calls {
         let share = admission.map(|admission| admission.share(&call.env, Work::Call));
         let (share, mut observed) = (share.unwrap_or_default(), Observed::default());
         let here = Box::pin(self.run_here(call, runnable, arrived, fence, &mut observed));
-        // A nested call has its parent's turn.
+        // A nested call has its parent's turn, and a notice needs none.
         let ran = match call.depth {
-            0 => share.run(Instant::now() + START_MAX, here).await,
+            0 if !is_notice(call) => share.run(Instant::now() + START_MAX, here).await,
             _ => Ok(here.await),
         };
         let outcome = match ran {
@@ -226,7 +233,10 @@ impl Calls {
     ) -> Ran {
         let parts = &self.0;
         let runner = match parts.engine.runner().await {
-            Ok(runner) => runner.at_depth(call.depth.into()),
+            Ok(runner) => runner
+                .at_depth(call.depth.into())
+                .urgent(is_notice(call))
+                .awaited_by(CALLER.try_with(Clone::clone).ok().flatten()),
             Err(why) => return Ran::Unable(why),
         };
         let code = Code::of(call);
@@ -261,6 +271,8 @@ impl Calls {
         if let Some(fence) = fence {
             key_ids(&invocation).for_each(|id| parts.fences.cover(fence, id));
         }
+        let waiters = &parts.recorder.traces.waiters;
+        let scans = waiters.open_call(key_ids(&invocation), runnable.worker.timeout);
         parts.in_use.count(&call.env, &runnable.worker);
         let runner = parts.sharing.runner(&runner, &call.env, runnable).await;
         let started_at_ms = parts.clock.now_unix_ms();
@@ -274,6 +286,7 @@ impl Calls {
         let called = runner.call_observed(&runnable.worker, invocation, Some(late_output), arrived);
         let outcome;
         (outcome, *observed) = called.await;
+        let slow = SlowCall::of(scans, &outcome, *observed);
         let is_logged = match &outcome {
             Err(error) if matches!(error.reason, Reason::Overloaded(_)) => {
                 parts.refusals.is_logged(started_at_ms)
@@ -316,6 +329,9 @@ impl Calls {
             if let Err(failure) = &mut outcome {
                 code.mask_failure(failure);
             }
+        }
+        if let Some(slow) = slow {
+            slow.explain(waiters, call, &mut outcome, &mut record);
         }
         if !environment.is_current() {
             return Ran::Answered(outcome);
@@ -394,6 +410,11 @@ fn is_client(call: &FunctionCall) -> bool {
     }
 }
 
+/// Whether the node delivers a verified payment notice or a message of WeChat.
+fn is_notice(call: &FunctionCall) -> bool {
+    call.caller == Caller::System && call.source == Source::Call
+}
+
 fn scope_of(call: &FunctionCall) -> Scope {
     Scope {
         env: call.env.clone(),
@@ -425,6 +446,15 @@ impl CallFunctions for Calls {
         })
     }
 
+    fn shed(&self, env: &str, function: &str, forecast: Forecast) -> Option<Bottleneck> {
+        let (prefix, runner) = (worker_prefix(env, function), self.0.engine.started()?);
+        runner.shed(
+            function,
+            |version| version.id.starts_with(&prefix),
+            forecast,
+        )
+    }
+
     fn call(&self, call: FunctionCall) -> BoxFuture<'_, Result<FunctionAnswer, Failure>> {
         self.call_as(call, Arrival::now())
     }
@@ -442,15 +472,20 @@ impl CallFunctions for Calls {
         }
         // Only a client that numbers its attempts is known to retry.
         let retried_in = (call.once && arrival.attempt.is_some()).then(|| scope_of(&call));
+        let connected = (is_client(&call) && call.source == Source::Call).then(|| Arc::new(()));
+        let caller = connected.as_ref().map(Arc::downgrade);
         // Spawned, so that a started function finishes and is logged even if its caller disconnects.
         let (calls, parent) = (self.clone(), CallFence::current());
         let running = tokio::spawn(async move {
-            let outcome = calls.answer(&call, &arrival, parent).await;
+            let outcome = CALLER
+                .scope(caller, calls.answer(&call, &arrival, parent))
+                .await;
             span::record(calls.parts(), &call, arrival, &outcome);
             drop(work);
             outcome
         });
         Box::pin(async move {
+            let _connected = connected;
             let ended = match retried_in {
                 None => running.await,
                 Some(scope) => tokio::select! {

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use serde::{Deserialize, Serialize};
+use yunbase_load::{Bottleneck, Forecast};
 
 use super::keys::FunctionKeys;
 use super::paths::Paths;
@@ -116,6 +117,12 @@ pub trait CallFunctions: Send + Sync + 'static {
     #[doc(hidden)]
     fn queue_delay(&self, _env: &str, _function: &str) -> Duration {
         Duration::ZERO
+    }
+
+    /// Whether to refuse a call that would wait for a worker after the queues in `forecast`.
+    #[doc(hidden)]
+    fn shed(&self, _env: &str, _function: &str, _forecast: Forecast) -> Option<Bottleneck> {
+        None
     }
 }
 

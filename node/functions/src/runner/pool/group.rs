@@ -8,6 +8,7 @@ use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
 use tokio::sync::{OwnedSemaphorePermit, mpsc};
+use yunbase_load::Shedder;
 
 use crate::activity::Activity;
 use crate::call::{CallError, Reason, Version};
@@ -56,9 +57,10 @@ pub(super) struct Group {
     pub(super) slots: Vec<Slot>,
     /// Workers that are being loaded.
     pub(super) starting: usize,
-    /// By depth, descending, then in the order of arrival.
+    /// By priority, descending, then in the order of arrival.
     pub(super) waiting: VecDeque<Waiting>,
     pub(super) pace: Pace,
+    pub(super) shedder: Shedder,
     /// The depths for which a place is kept, and when each was last needed.
     kept: BTreeMap<u32, Instant>,
     /// Since when it has waited for the node to start a worker.
@@ -118,6 +120,7 @@ impl Group {
             starting: 0,
             waiting: VecDeque::new(),
             pace: Pace::default(),
+            shedder: Shedder::default(),
             kept: BTreeMap::new(),
             in_line_since: None,
             failures: 0,
@@ -146,9 +149,9 @@ impl Group {
         deepest.any(|deepest| *deepest >= depth)
     }
 
-    /// How many calls wait that are not nested, and when the first of them came.
+    /// How many ordinary calls wait, and when the first of them came.
     pub(super) fn outer_queue(&self) -> (usize, Option<Instant>) {
-        let first = self.waiting.partition_point(|it| it.job.is_nested);
+        let first = self.waiting.partition_point(|it| !it.job.is_ordinary());
         let oldest = self.waiting.get(first).map(|it| it.job.queued);
         (self.waiting.len() - first, oldest)
     }
@@ -244,13 +247,20 @@ impl Group {
         if self.waiting.is_empty() {
             self.pace = Pace::default();
         }
-        let at = self.waiting.partition_point(|it| it.job.depth >= job.depth);
+        if job.is_ordinary() {
+            self.shedder.offered(job.queued);
+        }
+        let at = self
+            .waiting
+            .partition_point(|it| it.job.priority() >= job.priority());
         self.waiting.insert(at, Waiting { job, _room: room });
     }
 
-    /// Makes a call the first of its depth.
+    /// Makes a call the first of its priority.
     pub(super) fn put_back(&mut self, job: Job) {
-        let at = self.waiting.partition_point(|it| it.job.depth > job.depth);
+        let at = self
+            .waiting
+            .partition_point(|it| it.job.priority() > job.priority());
         self.waiting.insert(at, Waiting { job, _room: None });
     }
 
@@ -262,7 +272,8 @@ impl Group {
                 refuse_late(job);
                 continue;
             }
-            if !job.is_nested {
+            if job.is_ordinary() {
+                self.shedder.served(now);
                 self.pace.served(now, !self.waiting.is_empty());
             }
             return Some(job);
@@ -310,6 +321,6 @@ impl Group {
 }
 
 fn refuse_late(job: Job) {
-    let why = "its deadline has passed".to_owned();
+    let why = "its deadline has passed, or its caller has disconnected".to_owned();
     job.answer(Err(refused(Reason::NotStarted(why))));
 }

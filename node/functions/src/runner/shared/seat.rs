@@ -99,8 +99,13 @@ impl Seat {
             });
         let entry = at.and_then(|at| lane.remove(at));
         let waiting = lane.waiting.len();
-        if entry.as_ref().is_some_and(|entry| !entry.job.is_nested) {
-            lane.pace.served(now, waiting > 0);
+        match &entry {
+            Some(entry) if entry.job.is_ordinary() => {
+                lane.pace.served(now, waiting > 0);
+                lane.backlog.served(entry, now);
+            }
+            None if is_first && !is_full => lane.backlog.reached(now),
+            _ => {}
         }
         (entry, waiting)
     }

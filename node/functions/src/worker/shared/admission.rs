@@ -8,6 +8,8 @@ use crate::runner::{Entry, Timers};
 /// Calls in one worker, and of one version in it, other than nested ones. Each may need an instance.
 const CALLS_MAX: usize = 400;
 pub(super) const VERSION_CALLS_MAX: usize = 200;
+/// Further places for versions that have fewer calls than this, so that two slow functions cannot shut out the others.
+const RESERVED_CALLS: usize = 32;
 /// No further call is sent while this many have not begun, so that a queue forms in the node, where it is measured and bounded.
 const UNBEGUN_MAX: usize = 8;
 /// Nor while this many recent requests are in progress: the node is then what calls wait for.
@@ -29,8 +31,13 @@ impl Session<'_> {
     /// Whether only nested calls are taken.
     pub(super) fn is_full(&mut self) -> bool {
         let extra = self.waiting / WAITING_PER_EXTRA_CALL;
+        let reserved = if self.load() >= CALLS_MAX {
+            RESERVED_CALLS
+        } else {
+            0
+        };
         self.unbegun.len() >= UNBEGUN_MAX + extra
-            || self.load() + self.holds.working() >= CALLS_MAX
+            || self.load() + self.holds.working() >= CALLS_MAX + reserved
             || self.worker.link.recent_requests() >= RECENT_REQUESTS_MAX + extra
             || self.watchdog.is_doubtful()
     }
@@ -40,6 +47,9 @@ impl Session<'_> {
         let Some((number, known)) = number.and_then(|at| Some((at, self.versions.get(at)?))) else {
             return Some(Room::Own);
         };
+        if self.load() >= CALLS_MAX && known.calls >= RESERVED_CALLS && !job.is_nested {
+            return None;
+        }
         let own = (known.calls < known.calls_max).then_some(Room::Own);
         let Some(timers) = self.holds.timers(number) else {
             return own;

@@ -25,7 +25,7 @@ use crate::environment::Named;
 use crate::function_hosts::AtRoot;
 use crate::handler::Trace;
 use crate::streams::{Server, Stream, with_query};
-use crate::{Backends, GatewayState, bearer, operator, rest};
+use crate::{Backends, GatewayState, bearer, operator, overload, rest};
 
 /// Where such paths begin.
 pub(crate) const ROOT: &str = "/http/";
@@ -71,6 +71,7 @@ pub(crate) async fn resolve(
     let path = format!("/{path}");
     let route = route(state, parts, &scope, &path).await?;
     trace.target.clone_from(&route.record.function);
+    overload::admit_call(parts, env, &route.record.function)?;
     let callee = Callee {
         env,
         name: &route.record.function,

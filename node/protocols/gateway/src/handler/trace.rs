@@ -16,7 +16,7 @@ use yunbase_insight::traces::{self, Span, UNPLACED};
 
 use crate::bearer::Identity;
 use crate::params::Params;
-use crate::{GatewayState, functions};
+use crate::{GatewayState, functions, overload};
 
 /// Longest action that a log line repeats; all real ones are shorter.
 const ACTION_CHARS_MAX: usize = 64;
@@ -137,6 +137,9 @@ pub(crate) fn log(
     let took = began.elapsed();
     let meter = state.recorder.meter(env);
     meter.request_ended(took, answer_bytes.is_err());
+    if answer_bytes.is_err_and(overload::is_refusal) {
+        return;
+    }
     trace.record(state, request_id, answer_bytes.err(), took);
     let duration_us = u64::try_from(took.as_micros()).unwrap_or(u64::MAX);
     match answer_bytes {

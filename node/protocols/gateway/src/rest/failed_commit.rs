@@ -1,4 +1,4 @@
-//! Reports a failed commit, or a cluster that is unavailable, to the clients that ignore such a response.
+//! Reports a failed commit, or a cluster that is unavailable or overloaded, to the clients that ignore such a response.
 //!
 //! js-sdk 3 looks for an error code beside the response body, not in it, and only its browser transport throws on an error status. On
 //! Node.js and in Mini Programs, a commit therefore fails only if the transport does. These clients get a redirect to an invalid URL.
@@ -32,7 +32,9 @@ pub(crate) fn respond_to_failure(
     failure: Failure,
     request_id: &str,
 ) -> Response<Body> {
-    let must_throw = failure.code == ErrorCode::ServerTimeout || is_commit(parts);
+    let must_throw = failure.code == ErrorCode::ServerTimeout
+        || crate::overload::is_refusal(&failure)
+        || is_commit(parts);
     let Some(transport) = transport_of(parts).filter(|_| must_throw) else {
         return respond(Err(failure), request_id);
     };

@@ -1,0 +1,341 @@
+//! Overload control for the requests of apps. It queues a burst, and in an overload refuses some users before their bodies are parsed
+//! or their sessions checked, so that the others get prompt answers.
+//!
+//! WeChat's notices, the operators' API, file transfers and the requests of this node's functions do not wait here. They have limits
+//! of their own. Nothing here grants access: every claim is unverified, and only selects a queue and a rank.
+
+mod claim;
+mod entrance;
+mod refusal;
+
+use std::convert::Infallible;
+use std::future::poll_fn;
+use std::hash::{DefaultHasher, Hash, Hasher as _};
+use std::sync::{Arc, OnceLock};
+use std::task::Poll;
+use std::time::Instant;
+
+use axum::Router;
+use axum::body::Body;
+use axum::extract::{Request, State};
+use axum::http::request::Parts;
+use axum::http::{HeaderValue, Version, header};
+use axum::middleware::{Next, from_fn_with_state};
+use axum::response::Response;
+use axum::routing::Route;
+use futures::future::Either;
+use parking_lot::Mutex;
+use tokio::runtime::Handle;
+use tokio::sync::oneshot;
+use tower::layer::layer_fn;
+use tower::{Service as _, service_fn};
+use yunbase_base::call::Failure;
+use yunbase_load::{Bottleneck, Forecast};
+use yunbase_net::limits::Limits;
+
+use self::claim::{Claim, Protocol};
+use self::entrance::{Entrance, JUDGE_AGAIN_AFTER, Sender};
+pub use self::refusal::Refusals;
+pub(crate) use self::refusal::is_refusal;
+use crate::{GatewayState, functions};
+
+/// The mean first pause of the Mini Program client.
+const RETRY_AFTER_S: &str = "2";
+/// For a user whom a lasting overload keeps out. That client then does not retry, which would only take time from admitted users.
+const RETRY_MUCH_LATER_S: &str = "30";
+/// A round is repeated while this many tasks wait in the runtime's global queue, which has those that other threads have woken.
+const GLOBAL_TASKS_MAX: usize = 16;
+const ROUND_REPEATS_MAX: usize = 8;
+
+/// What overload control needs from the node.
+pub struct Overload {
+    /// The state of the routes behind it.
+    pub state: GatewayState,
+    /// The same on all nodes, so that a user is admitted by whichever a balancer picks.
+    pub salt: String,
+    /// How many operations of an environment wait for its fair share.
+    pub sharing: Box<dyn Fn(&str) -> usize + Send + Sync>,
+    /// Whether few connections are left.
+    pub lacks_connections: Box<dyn Fn() -> bool + Send + Sync>,
+    /// Where refusals are counted.
+    pub refusals: Arc<Refusals>,
+}
+
+/// The queues of one node.
+pub struct Control {
+    node: Overload,
+    runtime: Handle,
+    /// While it has waiting requests, one task runs [`Self::release`]. Taken before the locks of the function queues.
+    entrance: Mutex<Entrance<oneshot::Sender<()>>>,
+}
+
+/// One request. It is also an extension of those whose function is not known from the path and the token.
+struct Ticket {
+    control: Arc<Control>,
+    protocol: Protocol,
+    sender: Sender,
+    allowance: Forecast,
+    /// Empty if unknown.
+    env: String,
+    /// Set by a refusal.
+    retry_after_s: OnceLock<&'static str>,
+}
+
+/// Counts a request until its response begins or its client disconnects.
+struct Entered<'a>(&'a Ticket);
+
+impl Overload {
+    /// Call it on the runtime that serves requests.
+    pub fn start(self) -> Arc<Control> {
+        let runtime = Handle::current();
+        let waiting_max = (self.state.limits.requests_in_flight_max)
+            .max(Limits::default().requests_in_flight_max);
+        let entrance = Mutex::new(Entrance::new(runtime.metrics().num_workers(), waiting_max));
+        Arc::new(Control {
+            node: self,
+            runtime,
+            entrance,
+        })
+    }
+}
+
+async fn serve(State(control): State<Arc<Control>>, request: Request, next: Next) -> Response {
+    let Some(protocol) = Protocol::of(&request) else {
+        return next.run(request).await;
+    };
+    let (mut parts, mut body) = request.into_parts();
+    let start = claim::start_of_body(protocol, &mut body).await;
+    let claim = Claim::of(&control.node.state, protocol, &parts, &start);
+    let ticket = Arc::new(control.ticket(protocol, claim));
+    let function = claim::function_of(&parts).filter(|_| !ticket.env.is_empty());
+    let is_judged = function.is_some();
+    let _entered = match ticket.enter(function).await {
+        Ok(entered) => entered,
+        Err(bottleneck) => return ticket.refusal(&parts, body, bottleneck).await,
+    };
+    if !is_judged {
+        parts.extensions.insert(ticket.clone());
+    }
+    let mut response = next.run(Request::from_parts(parts, body)).await;
+    if !ticket.add_retry_after(&mut response) {
+        ticket
+            .control
+            .entrance
+            .lock()
+            .served(ticket.sender, Instant::now());
+    }
+    response
+}
+
+/// Refuses a call that would wait too long for its function, unless that was judged on arrival.
+pub(crate) fn admit_call(parts: &Parts, env: &str, function: &str) -> Result<(), Failure> {
+    let Some(ticket) = parts.extensions.get::<Arc<Ticket>>() else {
+        return Ok(());
+    };
+    let judged = ticket.judge(env, Some(function));
+    judged.map_err(|bottleneck| ticket.refuse(parts, bottleneck, env, function))
+}
+
+impl Control {
+    /// Puts the queues in front of `routes`.
+    pub fn around(self: Arc<Self>, routes: Router) -> Router {
+        routes.route_layer(from_fn_with_state(self, serve))
+    }
+
+    /// Adds a shortcut for refusals as the outermost layer. The layers above [`Self::around`] cost more than a refusal itself.
+    pub fn with_early_refusals(self: Arc<Self>, routes: Router) -> Router {
+        routes.layer(layer_fn(move |inner: Route| {
+            // A service is cloned for each request, and a clone of a route copies all its layers.
+            let (control, inner) = (self.clone(), Arc::new(inner));
+            service_fn(move |request: Request| {
+                let is_refusing = control
+                    .node
+                    .refusals
+                    .age()
+                    .is_some_and(|age| age < refusal::GAP);
+                let protocol = is_refusing.then(|| Protocol::of(&request)).flatten();
+                let (parts, body) = request.into_parts();
+                match protocol.and_then(|protocol| control.judge_early(protocol, &parts)) {
+                    None => {
+                        Either::Left(Route::clone(&inner).call(Request::from_parts(parts, body)))
+                    }
+                    Some((ticket, bottleneck)) => Either::Right(Box::pin(async move {
+                        Ok::<_, Infallible>(ticket.refusal(&parts, body, bottleneck).await)
+                    })),
+                }
+            })
+        }))
+    }
+
+    /// Leaves out the requests that need CORS headers, and the paths that a site or a function may serve.
+    fn judge_early(
+        self: &Arc<Self>,
+        protocol: Protocol,
+        parts: &Parts,
+    ) -> Option<(Ticket, Bottleneck)> {
+        if !parts.uri.path().starts_with("/v1/") || parts.headers.contains_key(header::ORIGIN) {
+            return None;
+        }
+        let claim = Claim::of(&self.node.state, protocol, parts, &[]);
+        let ticket = self.clone().ticket(protocol, claim);
+        let bottleneck = ticket.judge(&ticket.env, claim::function_of(parts)).err()?;
+        Some((ticket, bottleneck))
+    }
+
+    fn hash(&self, value: impl Hash) -> u64 {
+        let mut hasher = DefaultHasher::new();
+        (&self.node.salt, value).hash(&mut hasher);
+        hasher.finish()
+    }
+
+    fn ticket(self: Arc<Self>, protocol: Protocol, claim: Claim<'_>) -> Ticket {
+        let sender = Sender {
+            queue: self.hash((!claim.has_priority).then_some(&claim.env)),
+            user: self.hash((claim.user, claim.has_priority)),
+            has_priority: claim.has_priority,
+        };
+        let unix_ms = self.node.state.clock.now_unix_ms().unsigned_abs();
+        let allowance = self.entrance.lock().allowance(sender, unix_ms);
+        Ticket {
+            control: self,
+            protocol,
+            sender,
+            allowance,
+            env: claim.env,
+            retry_after_s: OnceLock::new(),
+        }
+    }
+
+    /// Starts a batch of requests in each round of the scheduler, until none waits.
+    async fn release(self: Arc<Self>) {
+        let mut has_more = true;
+        while has_more {
+            let began = Instant::now();
+            for _ in 0..ROUND_REPEATS_MAX {
+                round().await;
+                if self.runtime.metrics().global_queue_depth() < GLOBAL_TASKS_MAX {
+                    break;
+                }
+            }
+            let mut entrance = self.entrance.lock();
+            for waker in entrance.next_batch(began.elapsed()) {
+                // A request whose client has disconnected never starts.
+                let _ = waker.send(());
+            }
+            has_more = entrance.waiting() > 0;
+        }
+    }
+}
+
+/// Returns after the runtime has polled its sockets, and this thread has run the tasks that were then ready.
+async fn round() {
+    tokio::task::yield_now().await;
+    // After `yield_now` a task may overtake others. One that wakes itself goes to the back of the queue.
+    let mut has_yielded = false;
+    poll_fn(|context| {
+        if std::mem::replace(&mut has_yielded, true) {
+            return Poll::Ready(());
+        }
+        context.waker().wake_by_ref();
+        Poll::Pending
+    })
+    .await;
+}
+
+impl Ticket {
+    fn judge(&self, env: &str, function: Option<&str>) -> Result<(), Bottleneck> {
+        let Control { node, entrance, .. } = &*self.control;
+        let shed = |forecast| {
+            node.state
+                .functions
+                .as_ref()?
+                .calls
+                .shed(env, function?, forecast)
+        };
+        let (request, sharing) = ((self.sender, self.allowance), (node.sharing)(&self.env));
+        entrance
+            .lock()
+            .judge(request, sharing, Instant::now(), shed)
+            .map_or(Ok(()), Err)
+    }
+
+    /// Waits until the request may start.
+    async fn enter(&self, function: Option<&str>) -> Result<Entered<'_>, Bottleneck> {
+        self.judge(&self.env, function)?;
+        let (control, arrived, mut turn) = (&self.control, Instant::now(), None);
+        {
+            let sharing = (control.node.sharing)(&self.env);
+            let mut entrance = control.entrance.lock();
+            if entrance.overflows(self.sender, sharing, arrived) {
+                return Err(Bottleneck::Node);
+            }
+            entrance.enter(self.sender, arrived, || {
+                let (waker, woken) = oneshot::channel();
+                turn = Some(woken);
+                waker
+            });
+            if entrance.waiting() == 1 {
+                control.runtime.spawn(control.clone().release());
+            }
+        }
+        let entered = Entered(self);
+        if let Some(turn) = turn {
+            let _ = turn.await;
+            if arrived.elapsed() > JUDGE_AGAIN_AFTER {
+                self.judge(&self.env, function)?;
+            }
+            control.entrance.lock().started(self.sender, Instant::now());
+        }
+        Ok(entered)
+    }
+
+    fn refuse(&self, parts: &Parts, bottleneck: Bottleneck, env: &str, function: &str) -> Failure {
+        let Control { node, entrance, .. } = &*self.control;
+        let is_lasting = node.refusals.count(&node.state, bottleneck, env, function);
+        let is_kept_out = is_lasting
+            && functions::is_first_attempt(parts)
+            && !entrance.lock().is_active(self.sender);
+        self.retry_after_s.get_or_init(|| {
+            if is_kept_out {
+                RETRY_MUCH_LATER_S
+            } else {
+                RETRY_AFTER_S
+            }
+        });
+        refusal::failure(self.protocol, parts, bottleneck)
+    }
+
+    /// Returns whether the request was refused.
+    fn add_retry_after(&self, response: &mut Response) -> bool {
+        let Some(seconds) = self.retry_after_s.get().copied() else {
+            return false;
+        };
+        response
+            .headers_mut()
+            .insert(header::RETRY_AFTER, HeaderValue::from_static(seconds));
+        true
+    }
+
+    /// Refuses a request that no handler has seen.
+    async fn refusal(&self, parts: &Parts, body: Body, bottleneck: Bottleneck) -> Response {
+        let node = &self.control.node;
+        refusal::discard(body, &node.state.limits).await;
+        let function = claim::function_of(parts).unwrap_or_default();
+        let failure = self.refuse(parts, bottleneck, &self.env, function);
+        let mut response = refusal::respond(&node.state, self.protocol, parts, &self.env, failure);
+        self.add_retry_after(&mut response);
+        let headers = response.headers_mut();
+        headers.insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
+        // The idle connections of refused phones must not keep a payment notice from connecting.
+        if parts.version <= Version::HTTP_11 && (node.lacks_connections)() {
+            headers.insert(header::CONNECTION, HeaderValue::from_static("close"));
+        }
+        response
+    }
+}
+
+impl Drop for Entered<'_> {
+    fn drop(&mut self) {
+        self.0.control.entrance.lock().leave(self.0.sender);
+    }
+}

@@ -1,0 +1,153 @@
+//! The response to a request that is refused for overload, and what the owner learns of it. A refusal has no log line or span of its own.
+
+use std::time::{Duration, Instant};
+
+use axum::body::Body;
+use axum::http::request::Parts;
+use axum::response::Response;
+use futures::StreamExt as _;
+use parking_lot::Mutex;
+use yunbase_auth::{AuthError, Reason};
+use yunbase_base::call::{Failure, Retry};
+use yunbase_base::error_code::ErrorCode;
+use yunbase_load::Bottleneck;
+use yunbase_net::head;
+use yunbase_net::limits::Limits;
+
+use super::claim::Protocol;
+use crate::{GatewayState, envelope, functions, rest, streams};
+
+const OF_NODE: &str = "this node is overloaded and has not started the request; retry later";
+const OF_FUNCTION: &str =
+    "the function gets more calls than it can serve and has not started this one; retry later";
+/// An overload is lasting once refusals have gone on for this long without a gap. Those of a burst end sooner.
+const LASTING_AFTER: Duration = Duration::from_secs(5);
+pub(super) const GAP: Duration = Duration::from_secs(1);
+/// How often a lasting overload gets an event and a log line.
+const REPORT_EVERY: Duration = Duration::from_secs(600);
+
+/// The refusals since the node started.
+#[derive(Default)]
+pub struct Refusals(Mutex<[Tally; 2]>);
+
+#[derive(Default)]
+struct Tally {
+    count: u64,
+    latest: Option<Instant>,
+    /// The first one since the last gap.
+    began: Option<Instant>,
+    reported: Option<Instant>,
+}
+
+impl Refusals {
+    /// Their numbers, by the name of the bottleneck.
+    pub fn counts(&self) -> [(&'static str, u64); 2] {
+        let [node, function] = &*self.0.lock();
+        [("node", node.count), ("function", function.count)]
+    }
+
+    /// The time since the last one.
+    pub fn age(&self) -> Option<Duration> {
+        let [node, function] = &*self.0.lock();
+        Some(node.latest.max(function.latest)?.elapsed())
+    }
+
+    /// Counts one, and returns whether the overload is lasting.
+    pub(super) fn count(
+        &self,
+        state: &GatewayState,
+        bottleneck: Bottleneck,
+        env: &str,
+        function: &str,
+    ) -> bool {
+        let (now, mut tallies) = (Instant::now(), self.0.lock());
+        let (tally, env, function) = match bottleneck {
+            Bottleneck::Node => (&mut tallies[0], "", ""),
+            Bottleneck::Function => (&mut tallies[1], env, function),
+        };
+        if tally.latest.is_none_or(|latest| now - latest > GAP) {
+            tally.began = Some(now);
+        }
+        (tally.count, tally.latest) = (tally.count + 1, Some(now));
+        if tally
+            .reported
+            .is_none_or(|reported| now - reported >= REPORT_EVERY)
+        {
+            tally.reported = Some(now);
+            tracing::warn!(env, function, "overloaded; refusing some requests");
+            yunbase_insight::overloads::note(
+                &state.recorder,
+                env,
+                function,
+                state.clock.now_unix_ms(),
+            );
+        }
+        tally
+            .began
+            .is_some_and(|began| now - began >= LASTING_AFTER)
+    }
+}
+
+pub(super) fn failure(protocol: Protocol, parts: &Parts, bottleneck: Bottleneck) -> Failure {
+    // This code promises that the call has not run, so clients start it anew, which is cheaper than a later attempt.
+    let code = match protocol {
+        Protocol::Functions | Protocol::Http if functions::is_first_attempt(parts) => {
+            ErrorCode::FunctionExceedResourceLimit
+        }
+        Protocol::Stream if bottleneck == Bottleneck::Function => {
+            ErrorCode::FunctionExceedResourceLimit
+        }
+        _ => ErrorCode::ExceedConcurrentRequestLimit,
+    };
+    let message = match bottleneck {
+        Bottleneck::Node => OF_NODE,
+        Bottleneck::Function => OF_FUNCTION,
+    };
+    Failure::new(code, message, Retry::Safe)
+}
+
+/// Whether it is from [`failure`].
+pub(crate) fn is_refusal(failure: &Failure) -> bool {
+    [OF_NODE, OF_FUNCTION].contains(&failure.message.as_str())
+}
+
+/// Counts a request that no handler has seen, and responds as its handler would.
+pub(super) fn respond(
+    state: &GatewayState,
+    protocol: Protocol,
+    parts: &Parts,
+    env: &str,
+    failure: Failure,
+) -> Response {
+    state
+        .recorder
+        .meter(env)
+        .request_ended(Duration::ZERO, true);
+    let id = match protocol {
+        Protocol::Functions => functions::request_id(parts, state.limits.request_id_bytes_max),
+        _ => head::request_id(parts, state.limits.request_id_bytes_max),
+    };
+    match protocol {
+        Protocol::Admin | Protocol::Web => envelope::respond(&Err(failure), &id, &parts.headers),
+        Protocol::Database => rest::respond_to_failure(parts, failure, &id),
+        Protocol::Storages | Protocol::Functions => rest::respond(Err(failure), &id),
+        Protocol::Stream | Protocol::Http => streams::error_response(failure, &id),
+        Protocol::SignIn => yunbase_auth::rest::respond(
+            Err(AuthError::new(Reason::Unavailable, failure.message)),
+            &id,
+        ),
+    }
+}
+
+/// Reads a body to its end. Otherwise the connection would be closed, and a retry would cost a TLS handshake.
+pub(super) async fn discard(body: Body, limits: &Limits) {
+    let (mut pieces, mut bytes) = (body.into_data_stream(), 0);
+    let read = async {
+        while bytes <= limits.body_bytes_max
+            && let Some(Ok(piece)) = pieces.next().await
+        {
+            bytes += piece.len();
+        }
+    };
+    let _ = tokio::time::timeout(limits.body_read_timeout, read).await;
+}
