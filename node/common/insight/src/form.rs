@@ -3,6 +3,7 @@
 
 use bson::{RawBsonRef, RawDocument, RawDocumentBuf};
 use serde_json::{Map, Value, json};
+use yunbase_docdb_core::advice::is_id;
 use yunbase_docdb_core::op::IndexField;
 
 use crate::limits::{FORM_BYTES_MAX, FORM_DEPTH_MAX};
@@ -13,12 +14,6 @@ const ANY: &str = "?";
 const NESTED: [&str; 5] = ["$and", "$or", "$nor", "$not", "$elemMatch"];
 /// Stage fields that hold filters.
 const FILTERS: [&str; 3] = ["$match", "query", "restrictSearchWithMatch"];
-/// Some apps use user ids as field names. A path segment with more digits is treated as an id.
-const DIGITS_MAX: usize = 4;
-/// A longer segment with a digit is an id.
-const WITH_DIGITS_BYTES_MAX: usize = 20;
-/// Any longer segment is an id.
-const NAME_BYTES_MAX: usize = 64;
 
 /// The form of a filter as JSON.
 pub(crate) fn of_filter(filter: &RawDocument) -> String {
@@ -59,13 +54,6 @@ pub(crate) fn of_index(fields: &[IndexField]) -> String {
         )
     };
     Value::Object(fields.iter().map(key).collect()).to_string()
-}
-
-/// Whether a path seems to contain an id. An index on it would reveal that id, and serve no other.
-pub(crate) fn has_ids(fields: &[IndexField]) -> bool {
-    fields
-        .iter()
-        .any(|field| mask_ids(&field.path) != field.path)
 }
 
 /// Reduces a form's depth until it fits.
@@ -157,15 +145,8 @@ fn alternatives(forms: impl Iterator<Item = Value>) -> Value {
 
 /// Masks path segments that look like ids.
 fn mask_ids(path: &str) -> String {
-    let parts = path.split('.').map(|part| {
-        let digits = part.bytes().filter(u8::is_ascii_digit).count();
-        let bytes_max = match digits {
-            0 => NAME_BYTES_MAX,
-            1..=DIGITS_MAX => WITH_DIGITS_BYTES_MAX,
-            _ => 0,
-        };
-        if part.len() > bytes_max { ANY } else { part }
-    });
+    let mask = |part| if is_id(part) { ANY } else { part };
+    let parts = path.split('.').map(mask);
     parts.collect::<Vec<_>>().join(".")
 }
 

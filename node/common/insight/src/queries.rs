@@ -275,7 +275,7 @@ fn suggestions(findings: &[Finding]) -> Vec<SuggestedIndex> {
         let Advice::Create(indexes) = &finding.advice else {
             continue;
         };
-        for fields in indexes.iter().filter(|fields| !form::has_ids(fields)) {
+        for fields in indexes {
             let index = SuggestedIndex {
                 collection: finding.collection.to_string(),
                 keys: form::of_index(fields),

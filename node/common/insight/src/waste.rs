@@ -13,7 +13,6 @@ use yunbase_docdb_core::advice::{Advice, BUILD_COST, Finding};
 use yunbase_docdb_core::automatic::Status;
 use yunbase_docdb_core::op::IndexField;
 
-use crate::form;
 use crate::queries::{Ran, is_internal};
 
 /// The requester that stands for all anonymous users and visitors, because anyone can become many of them.
@@ -168,7 +167,7 @@ impl Waste {
             }
             match &finding.advice {
                 Advice::Create(indexes) => {
-                    for fields in indexes.iter().filter(|fields| !form::has_ids(fields)) {
+                    for fields in indexes {
                         self.charge(origin, finding, Subject::Missing(fields.clone()), now);
                     }
                 }

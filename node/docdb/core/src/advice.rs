@@ -23,6 +23,7 @@ use crate::read::Snapshot;
 use crate::scan::Scan;
 use crate::state::load_tally;
 use design::Situation;
+pub use design::is_id;
 
 /// Building an index costs as much as this many scans of its collection.
 pub const BUILD_COST: u64 = 5;

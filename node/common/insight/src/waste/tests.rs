@@ -101,10 +101,7 @@ fn internal_scans_small_collections_and_ids_in_paths_do_not_count() {
         documents: DOCUMENTS_MIN - 1,
         ..large()
     };
-    waste.add(
-        &by(None),
-        &[system, small, scan("votes.13800138000", 2 * BUILD)],
-    );
+    waste.add(&by(None), &[system, small]);
     assert!(waste.entries.lock().is_empty());
 }
 

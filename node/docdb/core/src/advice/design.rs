@@ -17,9 +17,10 @@ pub(super) const PATHS_MAX: usize = 16;
 const PATH_BYTES_MAX: usize = 128;
 /// A field whose value is this long probably holds ids. It comes first, so that the index serves other queries for that id.
 const ID_KEY_BYTES_MIN: usize = 20;
-/// Some apps use ids as field names. A name of the length of an openid, or with many digits, is taken for one.
-const ID_NAME_CHARS_MIN: usize = 28;
-const ID_NAME_DIGITS_MIN: usize = 5;
+/// A field name beyond one of these limits is taken for an id.
+const NAME_DIGITS_MAX: usize = 4;
+const NAME_CHARS_MAX: usize = 64;
+const NAME_WITH_DIGITS_CHARS_MAX: usize = 20;
 
 /// A query, and how it was executed.
 pub(super) struct Situation<'a> {
@@ -190,11 +191,17 @@ impl<'a> Design<'a> {
     }
 }
 
+/// Whether a field name looks like an id, as in `likes.OPENID`. An index on it would reveal that id, and serve no other.
+pub fn is_id(name: &str) -> bool {
+    match name.bytes().filter(u8::is_ascii_digit).count() {
+        0 => name.chars().count() > NAME_CHARS_MAX,
+        1..=NAME_DIGITS_MAX => name.chars().count() > NAME_WITH_DIGITS_CHARS_MAX,
+        _ => true,
+    }
+}
+
 fn is_indexable(path: &str) -> bool {
-    let is_name = |part: &str| {
-        (1..ID_NAME_CHARS_MIN).contains(&part.chars().count())
-            && part.bytes().filter(u8::is_ascii_digit).count() < ID_NAME_DIGITS_MIN
-    };
+    let is_name = |part: &str| !part.is_empty() && !is_id(part);
     path.len() <= PATH_BYTES_MAX
         && !path.contains(|one: char| one == '$' || one.is_control())
         && path.split('.').all(is_name)
