@@ -203,6 +203,7 @@ async fn a_held_connection_keeps_the_next_call_out_however_late_its_reply_is() {
     let works = [
         "send(3500, finish)",
         "send(-3500, finish)",
+        "await sleep(1); send(-3500, finish); await sleep(100)",
         "query(-3500).then(finish); await sleep(100)",
         "const first = query(0); query(3500).then(finish); await first",
         // The first reply arrives when the instance is free again.
@@ -220,6 +221,7 @@ async fn awaited_replies_one_way_connections_and_monitors_hold_nothing() {
         "await Promise.all([query(0), query(0), query(-20)])",
         "socket.write('0'); socket.write('0'); await query(0)",
         "const late = new Promise(() => clearTimeout(setTimeout(report, 100))); socket.write('0'); await Promise.race([query(0), late])",
+        "await new Promise((done) => send(0, () => send(-20, done)))",
         "connect().unref().write('a')",
         r"const monitor = connect(); await once(monitor, 'connect');
             monitor.write(Buffer.from(`${'.'.repeat(12)}\xdd${'.'.repeat(13)}hello\0 maxAwaitTimeMS\0`, 'latin1'))",

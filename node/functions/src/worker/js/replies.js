@@ -26,6 +26,8 @@ const calls = load('./calls');
  * @property {boolean} isOpening Other code has opened the connection, and its handshake continues during this call.
  * @property {boolean} [endsAtReply] The last message holds only until something arrives.
  * @property {boolean} [awaitsReply] Nothing has arrived since the last message.
+ * @property {boolean} [hasPromise] One waits for the reply to the last message.
+ * @property {boolean} [isPartial] None does, and the last read has neither settled a promise nor answered the call.
  * @property {boolean} [isUnawaited] Something has arrived after the call's answer.
  */
 
@@ -79,6 +81,7 @@ function addWaiters(use, mayBeQueued) {
     use.pruneAt = Math.max(PRUNE_AT_MIN, promises.size * 2);
   }
   const promise = waiters.current();
+  use.hasPromise = promise !== undefined;
   if (promise) promises.add(promise);
   else use.mayBeQueued ||= mayBeQueued;
 }
@@ -141,7 +144,10 @@ function noteReceived(connection, isIdle) {
   if (use === undefined) return;
   [use.awaitsReply, use.unanswered] = [false, Math.max(0, use.unanswered - 1)];
   if (use.mayBeQueued) waiters.countSettled((count) => (use.unanswered = Math.max(0, use.unanswered - Math.max(0, count - 1))));
-  if (isIdle || !use.call.isOver || use.endsAtReply || use.isOpening) return;
+  const isReply = !isIdle && !use.endsAtReply && !use.isOpening;
+  use.isPartial = isReply && use.hasPromise === false;
+  if (use.isPartial) waiters.ifTurnSettles(use.call, () => (use.isPartial = false));
+  if (!isReply || !use.call.isOver) return;
   use.isUnawaited = true;
   holds.resume(use.call);
 }
@@ -150,7 +156,7 @@ function noteReceived(connection, isIdle) {
 function mayReply(connection, call) {
   const use = uses.get(connection);
   if (use?.call !== call) return false;
-  if (use.isUnawaited || use.awaitsReply || connection.connecting || connection.secureConnecting) return true;
+  if (use.isUnawaited || use.isPartial || use.awaitsReply || connection.connecting || connection.secureConnecting) return true;
   // Libraries also leave promises that never settle, so a pending one alone proves no queued message.
   return [...use.promises].some(waiters.isWaiting) || (use.mayBeQueued === true && use.unanswered > 0 && waiters.hasQueued(call));
 }
