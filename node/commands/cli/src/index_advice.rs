@@ -129,8 +129,8 @@ pub(crate) async fn note(management: &Management, target: &Environment) -> Optio
     let setting = settings.iter().find(|one| one.name == AUTO_INDEXES)?;
     Some(match setting.value == "true" {
         true => crate::text!(
-            "slow queries lack indexes; `{AUTO_INDEXES}` builds one only once it pays off, within its limits and after an upgrade is finalized; to create them now, run:\n  {commands}",
-            "慢查询缺少索引；`{AUTO_INDEXES}` 只在收益超过开销、未达上限且升级已完成时才会创建；如需立即创建，请运行：\n  {commands}"
+            "slow queries lack indexes; `{AUTO_INDEXES}` builds one only once it pays off, within its limits, after an upgrade is finalized, and while no disk is nearly full; check `yunbase status`, or create them now:\n  {commands}",
+            "慢查询缺少索引；`{AUTO_INDEXES}` 只在收益超过开销、未达上限、升级已完成且磁盘空间充足时才会创建；请查看 `yunbase status`，或立即创建：\n  {commands}"
         ),
         false => crate::text!(
             "slow queries lack indexes; have them built with `yunbase policy set {AUTO_INDEXES}=true --env {env}`, or create those that your app needs:\n  {commands}",

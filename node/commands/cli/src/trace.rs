@@ -141,6 +141,10 @@ fn fix(span: &Span, env: &str) -> Option<String> {
         "change_invoke_rule" => {
             format!("change who may call it: yunbase policy set invoke.{name}=RULE")
         }
+        // For a join, the message names another collection than the target.
+        "add_index" if span.message.contains("yunbase db index create") => {
+            return Some("add the index that the message names".to_owned());
+        }
         "add_index" => format!("add an index: yunbase db index create {name} FIELD..."),
         "deploy_function" => format!("deploy the function: yunbase deploy --only {name}"),
         "name_environment" => {

@@ -270,6 +270,7 @@ async fn run_one(plan: &Plan, env: String) {
     let Ok(starts) = cluster.count_start(schedule, &env).await else {
         return;
     };
+    tracing::info!(env, attempt = starts, "backup drill started");
     let drilled = async {
         if starts > STARTS_MAX {
             return Err(Error::Invalid(format!(
