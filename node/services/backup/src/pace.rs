@@ -20,6 +20,8 @@ const PAUSE_MAX: Duration = Duration::from_secs(2);
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// The cluster is idle after this long without a call. While a node is down, its figures change only every 8 s.
 const IDLE_AFTER: Duration = Duration::from_secs(10);
+/// Between two polls. The pings of idle connections count as their traffic, but are no calls.
+const IDLE_BYTES_MAX: u64 = 128;
 /// The change log must be read before it is trimmed, and a scratch area must be renewed, so those calls never wait.
 const PACED_METHODS: [&str; 4] = [
     "ReadDocuments",
@@ -93,7 +95,7 @@ async fn watch_calls(cluster: Arc<dyn Cluster>, state: Weak<Mutex<State>>) {
         let is_busy = match cluster.describe_history(request).await {
             Ok(live) => {
                 let previous = last_bytes.replace(live.call_bytes);
-                previous.is_some_and(|bytes| bytes != live.call_bytes)
+                previous.is_some_and(|bytes| live.call_bytes.abs_diff(bytes) > IDLE_BYTES_MAX)
             }
             Err(status) if status.code() == Code::Unimplemented => return,
             // The node may be overloaded.
@@ -154,7 +156,12 @@ mod tests {
         async fn answer(&self, response: &mut (dyn Any + Send)) {
             match response.downcast_mut::<DescribeHistoryResponse>() {
                 Some(live) => {
-                    let added = u64::from(Instant::now() < self.busy_until);
+                    // An answer, or the acknowledgement of a ping.
+                    let added = if Instant::now() < self.busy_until {
+                        300
+                    } else {
+                        17
+                    };
                     live.call_bytes = self.call_bytes.fetch_add(added, Relaxed);
                 }
                 None => sleep(self.step).await,
