@@ -50,8 +50,8 @@ const routes = () => SERVER.flatMap((folder) => filesIn(folder, '.rs')).flatMap(
   const text = source(file);
   if (!text.includes('Router') || file === PEER_ROUTE) return [];
   if (!FALLBACKS.includes(file)) assert.doesNotMatch(text, /\.(nest|nest_service|route_service|fallback|fallback_service)\(/, `${file} adds routes in a way that ${__filename} does not list`);
-  // Functions have a method of the same name, which takes a scope.
-  return [...text.matchAll(/\.route\(\s*(?!\s|&?scope\b)([^,]+),/g)].flatMap(([, argument]) => pathsOf(file, argument));
+  // Other methods of that name take a scope, or fewer than two arguments.
+  return [...text.matchAll(/\.route\(\s*(?!\s|&?scope\b|\w*\))([^,]+),/g)].flatMap(([, argument]) => pathsOf(file, argument));
 });
 
 const ACTION = /"((?:auth|database|functions|storage|wx)\.[\w.]+)"/g;

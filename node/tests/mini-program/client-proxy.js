@@ -47,7 +47,7 @@ async function createProxy(target) {
     const code = proxy.refusals.shift();
     if (code) {
       proxy.onRefusal?.();
-      return void response.writeHead(429, { 'retry-after': proxy.retryAfterS }).end(JSON.stringify({ code, message: 'try again later' }));
+      return void response.writeHead(429, { 'retry-after': String(proxy.retryAfterS) }).end(JSON.stringify({ code, message: 'try again later' }));
     }
     const summary = `${request.url} ${body.subarray(0, 1000)}`;
     const lose = proxy.lose?.test(summary);
