@@ -7,6 +7,8 @@ const { buffer } = require('node:stream/consumers');
 
 /** The most that S3 returns for one ListObjectsV2. */
 const KEYS_MAX = 1000;
+/** COS refuses an upload that takes longer. */
+const UPLOAD_MS_MAX = 200_000;
 
 /** @typedef {{body: Buffer, modified: Date}} Stored */
 
@@ -35,8 +37,10 @@ class CountingBucket {
   async #answer(request, response) {
     const { method = '', url = '', headers } = request;
     const { pathname, searchParams } = new URL(url, 'http://bucket');
+    const began = performance.now();
     const [key, body] = [decodeURIComponent(pathname).split('/').slice(2).join('/'), await buffer(request)];
     this.requests.push({ method, key, bytes: body.length });
+    if (performance.now() - began > UPLOAD_MS_MAX) return response.writeHead(400).end('<Error><Code>UserNetworkTooSlow</Code></Error>');
     await this.intercept?.(method, key);
     if (searchParams.has('list-type')) return response.end(this.#list(searchParams));
     if (method === 'DELETE') {

@@ -126,6 +126,7 @@ impl Archiver {
             .repository
             .get_or_try_init(|| schedule.open(&cluster.map))
             .await?;
+        repository.use_idle_line();
         if let Ok(transfer) = cluster.transfer().await {
             repository.set_rate_limit(transfer.rate_limit());
         }

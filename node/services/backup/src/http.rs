@@ -30,6 +30,8 @@ const BUFFERED_BYTES_MAX: u64 = 4 << 20;
 const BUFFERED_RATE: u64 = 16 << 10;
 /// The slices of a request that is not paced.
 const SLICE_BYTES: usize = 64 << 10;
+/// Pacing stretches a request to at most this time. COS refuses an upload after about 200 s with `UserNetworkTooSlow`.
+const PACED_TIME_MAX: Duration = Duration::from_secs(100);
 const IDLE_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// The time at which a request counts as stalled.
@@ -69,6 +71,7 @@ struct Upload {
     rest: Bytes,
     length: u64,
     sent: u64,
+    began: Instant,
     pace: Option<Pace>,
     /// The next slice, and the wait for its turn.
     next: Option<(Bytes, BoxFuture<'static, ()>)>,
@@ -82,6 +85,7 @@ impl Upload {
             body,
             rest: Bytes::new(),
             sent: 0,
+            began: Instant::now(),
             pace,
             next: None,
             progress,
@@ -118,8 +122,10 @@ impl Body for Upload {
             let bytes = this.pace.as_ref().map_or(SLICE_BYTES, Pace::slice_bytes);
             let bytes = bytes.min(this.rest.len());
             let slice = this.rest.split_to(bytes);
+            let part = (this.sent + bytes as u64) as f64 / this.length as f64;
+            let latest = this.began + PACED_TIME_MAX.mul_f64(part);
             let turn: BoxFuture<'static, ()> = match this.pace.clone() {
-                Some(pace) => Box::pin(pace.admit(bytes)),
+                Some(pace) => Box::pin(pace.admit(bytes, Some(latest))),
                 None => Box::pin(std::future::ready(())),
             };
             this.next = Some((slice, turn));
@@ -196,6 +202,32 @@ impl HttpConnector for Http {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::line::{Line, RateLimit};
+
+    #[tokio::test(start_paused = true)]
+    async fn a_slow_upload_ends_in_time_and_is_followed_by_a_pause() {
+        // The size, the segments that compete with it, and the seconds until the end of the request and of the pause.
+        for (bytes, urgent_bytes, seconds) in [
+            (1 << 20, 0, [56.0, 56.0]),
+            (4 << 20, 0, [100.0, 224.0]),
+            (1 << 20, 3 << 20, [100.0, 224.0]),
+        ] {
+            let (line, began) = (Line::new(true), Instant::now());
+            line.set_limit(RateLimit::Fixed(18_750));
+            Pace::new(line.clone(), true)
+                .admit(urgent_bytes, None)
+                .await;
+            let (pace, content) = (Pace::new(line, false), Bytes::from(vec![7_u8; bytes]));
+            let upload = Upload::new(content.into(), Some(pace.clone()), Progress::new());
+            assert_eq!(upload.collect().await.unwrap().to_bytes().len(), bytes);
+            let request = began.elapsed();
+            pace.compensate().await;
+            assert_eq!(
+                [request, began.elapsed()].map(|time| time.as_secs_f64().round()),
+                seconds
+            );
+        }
+    }
 
     #[tokio::test(start_paused = true)]
     async fn an_upload_times_out_only_when_it_stops_moving() {

@@ -1,11 +1,14 @@
 //! Shares the uplink between the uploads to a repository and everything else that the machine sends.
 //!
 //! Uploads are sent in small slices at a fixed rate. Without a set rate, the line is measured with a test object once there
-//! is much to send: a slow line is then used to less than a third, and a fast one is not limited. New segments and heads are
-//! sent ahead of everything else.
+//! is much to send: a slow line is then used to less than a third unless it is idle, and a fast one is not limited. New
+//! segments and heads are sent ahead of everything else.
+
+mod idle;
 
 use std::collections::HashMap;
 use std::str::FromStr;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
@@ -15,10 +18,13 @@ use object_store::{ObjectStore, ObjectStoreExt as _, PutOptions};
 use tokio::sync::{OnceCell, Semaphore};
 use tokio::time::Instant;
 
+use self::idle::IdleDetector;
 use crate::error::Result;
 
 /// The part of a slow line that uploads take. Other transfers then last at most 1.4 times as long.
 const SHARE: f64 = 0.28;
+/// The part of an idle line. The rest is for the machine's other programs, whose traffic is unknown.
+const IDLE_SHARE: f64 = 0.8;
 /// Bytes a second from which a line is not limited: 40 Mbit/s.
 const FAST: f64 = 5e6;
 /// The lowest rate that a measurement leads to, in bytes a second.
@@ -79,6 +85,8 @@ impl FromStr for RateLimit {
 #[derive(Default)]
 struct State {
     limit: RateLimit,
+    /// Only a node has one, because a command cannot see the traffic of users.
+    idle: Option<IdleDetector>,
     /// When the line was measured, and the rate that follows from it.
     measured: Option<(Instant, Option<u64>)>,
     /// Bytes since then.
@@ -131,34 +139,69 @@ pub(crate) struct Line {
 pub(crate) struct Pace {
     line: Arc<Line>,
     is_urgent: bool,
+    /// Bytes that were sent ahead of their turn.
+    early_bytes: Arc<AtomicUsize>,
 }
 
 impl Pace {
+    pub(crate) fn new(line: Arc<Line>, is_urgent: bool) -> Self {
+        Self {
+            line,
+            is_urgent,
+            early_bytes: Arc::default(),
+        }
+    }
+
     /// The size of the next slice: about 50 ms of a limited line.
     pub(crate) fn slice_bytes(&self) -> usize {
         let bytes = self.line.rate().map_or(u64::MAX, |rate| rate / 20);
         bytes.clamp(1 << 10, 64 << 10) as usize
     }
 
-    /// Waits until `bytes` may be sent. Urgent bytes wait only for each other, and delay the rest.
-    pub(crate) async fn admit(self, bytes: usize) {
+    /// Waits until `bytes` may be sent, but not beyond `latest`. Urgent bytes wait only for each other, and delay the rest.
+    pub(crate) async fn admit(self, bytes: usize, latest: Option<Instant>) {
         let mut slots = self.line.slots.lock().await;
-        let Some(rate) = self.line.rate() else { return };
+        let Some(rate) = self.line.current_rate() else {
+            return;
+        };
         let (now, length) = (
             Instant::now(),
             Duration::from_secs_f64(bytes as f64 / rate as f64),
         );
         let earliest = now.checked_sub(CATCH_UP).unwrap_or(now);
-        let mut start = slots.all.max(earliest);
-        slots.all = start + length;
-        if self.is_urgent {
-            start = slots.urgent.max(earliest);
-            slots.urgent = start + length;
+        let mut start = earliest.max(if self.is_urgent {
+            slots.urgent
+        } else {
+            slots.all
+        });
+        if let Some(latest) = latest.filter(|latest| now.max(*latest) < start) {
+            self.early_bytes.fetch_add(bytes, Ordering::Relaxed);
+            start = latest;
+        } else {
+            slots.all = slots.all.max(earliest) + length;
+            if self.is_urgent {
+                slots.urgent = start + length;
+            }
         }
         drop(slots);
         if start > now {
             tokio::time::sleep_until(start).await;
         }
+    }
+
+    /// Takes the time of `bytes` in slices, because a segment may be waiting for a small file.
+    async fn admit_in_slices(&self, mut bytes: usize) {
+        while bytes > 0 {
+            let slice = self.slice_bytes().min(bytes);
+            self.clone().admit(slice, None).await;
+            bytes -= slice;
+        }
+    }
+
+    /// Pauses for the bytes that were sent early, so that the limit holds on average.
+    pub(crate) async fn compensate(&self) {
+        self.admit_in_slices(self.early_bytes.swap(0, Ordering::Relaxed))
+            .await;
     }
 }
 
@@ -191,6 +234,21 @@ impl Line {
             RateLimit::Auto => state.measured.and_then(|(_, rate)| rate),
             RateLimit::Off => None,
             RateLimit::Fixed(rate) => Some(rate),
+        }
+    }
+
+    pub(crate) fn use_when_idle(&self) {
+        self.state().idle.get_or_insert_with(IdleDetector::new);
+    }
+
+    /// The rate of the next slice, which exceeds [`Self::rate`] on an idle line of known capacity.
+    fn current_rate(&self) -> Option<u64> {
+        let rate = self.rate()?;
+        let mut state = self.state();
+        let is_share = state.limit == RateLimit::Auto && rate > MEASURED_RATE_MIN;
+        match is_share && state.idle.as_mut().is_some_and(IdleDetector::is_idle) {
+            true => Some((rate as f64 / SHARE * IDLE_SHARE) as u64),
+            false => Some(rate),
         }
     }
 
@@ -254,22 +312,20 @@ impl Line {
             true => self.turn.acquire().await.ok(),
             false => None,
         };
-        let (line, mut options) = (self.clone(), PutOptions::default());
-        let is_urgent = priority == Priority::Urgent;
-        let pace = Pace { line, is_urgent };
+        let pace = Pace::new(self.clone(), priority == Priority::Urgent);
+        let mut options = PutOptions::default();
         if self.is_remote {
-            options.extensions.insert(pace);
+            options.extensions.insert(pace.clone());
         } else if priority == Priority::Background {
-            // In slices, because a segment may be waiting for a small file.
-            for slice in content.chunks(pace.slice_bytes()) {
-                pace.clone().admit(slice.len()).await;
-            }
+            pace.admit_in_slices(content.len()).await;
         } else {
-            pace.admit(content.len()).await;
+            pace.clone().admit(content.len(), None).await;
         }
-        store
+        let stored = store
             .put_opts(&Path::from(path), content.into(), options)
-            .await?;
+            .await;
+        pace.compensate().await;
+        stored?;
         Ok(())
     }
 
@@ -386,16 +442,37 @@ mod tests {
     async fn urgent_bytes_go_first_and_count_towards_the_limit() {
         let (line, began) = (Line::new(true), Instant::now());
         line.set_limit(RateLimit::Fixed(100_000));
-        let pace = |is_urgent| Pace {
-            line: line.clone(),
-            is_urgent,
-        };
-        pace(false).admit(1_000_000).await;
-        pace(true).admit(100_000).await;
+        let admit = |is_urgent, bytes| Pace::new(line.clone(), is_urgent).admit(bytes, None);
+        admit(false, 1_000_000).await;
+        admit(true, 100_000).await;
         assert_eq!(began.elapsed().as_secs(), 0);
-        pace(true).admit(100_000).await;
+        admit(true, 100_000).await;
         assert_eq!(began.elapsed().as_secs(), 1);
-        pace(false).admit(1).await;
+        admit(false, 1).await;
         assert_eq!(began.elapsed().as_secs(), 12);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_node_uses_an_idle_line_until_a_user_needs_it() {
+        use yunbase_base::traffic::Kind;
+        let line = Line::new(true);
+        line.state().measured = Some((Instant::now(), rate_for(1e6)));
+        let percent = || (line.current_rate().unwrap() + 100) / 10_000;
+        let quiet_minute = async || {
+            for _ in 0..62 {
+                Kind::Backup.count(280_000);
+                Kind::Nodes.count(4_000);
+                tokio::time::sleep(Duration::from_secs(1)).await;
+                percent();
+            }
+            percent()
+        };
+        assert_eq!(quiet_minute().await, 28, "a command");
+        line.use_when_idle();
+        assert_eq!((percent(), quiet_minute().await), (28, 80));
+        Kind::Files.count(50_000);
+        assert_eq!((percent(), quiet_minute().await), (28, 80));
+        line.set_limit(RateLimit::Fixed(100_000));
+        assert_eq!(percent(), 10);
     }
 }

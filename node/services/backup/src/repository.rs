@@ -183,6 +183,12 @@ impl Repository {
         self.line.set_limit(limit);
     }
 
+    /// Lets [`RateLimit::Auto`] take most of the line while this process, a node, sends little else.
+    #[doc(hidden)]
+    pub fn use_idle_line(&self) {
+        self.line.use_when_idle();
+    }
+
     /// The same repository, whose records are encoded and decoded at `pace`.
     pub(crate) fn with_pace(&self, pace: Pace) -> Self {
         Self {
@@ -364,14 +370,22 @@ pub(crate) async fn stretch(password: &str, salt: &[u8; SALT_BYTES]) -> [u8; 32]
 }
 
 /// Decrypts an object with a password. Up to release 0.3.0, the byte order mark of a password file became part of the password.
+/// White space that a shell or an editor has added may be part of it too, so the usual forms are tried.
 pub(crate) async fn unseal(
     password: &str,
     salt: &[u8; SALT_BYTES],
     path: &str,
     sealed: &[u8],
 ) -> Result<Vec<u8>> {
-    for mark in ["", yunbase_base::text::MARK] {
-        let password = format!("{mark}{password}");
+    let (trimmed, mark) = (password.trim(), yunbase_base::text::MARK);
+    let endings = ["", " ", "  ", "\t", "\r", "\u{3000}"];
+    let others = endings.map(|ending| format!("{trimmed}{ending}"));
+    let mut spellings = Vec::from(others);
+    spellings.insert(2, format!("{mark}{password}"));
+    spellings.push(format!(" {trimmed}"));
+    spellings.retain(|other| other != password);
+    spellings.insert(0, password.to_owned());
+    for password in spellings {
         if let Some(plain) = decrypt(&stretch(&password, salt).await, path, sealed) {
             return Ok(plain);
         }
