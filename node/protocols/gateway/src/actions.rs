@@ -4,6 +4,7 @@
 
 mod aggregate;
 mod collection;
+mod empty_branch;
 mod find;
 pub(crate) mod insert;
 mod remove;
@@ -57,6 +58,7 @@ impl<'a> Action<'a> {
 
     /// Has the node carry out `op`, as part of the action's transaction if there is one.
     pub(super) async fn run(&self, op: Op) -> Result<OpReply, Failure> {
+        empty_branch::check(&op)?;
         match &self.transaction {
             Some(id) => transaction::step(self.context, id, Step::Run(op)).await,
             None => self.context.run(op).await,

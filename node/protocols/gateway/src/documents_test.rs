@@ -303,3 +303,37 @@ async fn removes_and_counts_take_the_query_as_it_is() {
         assert_eq!(node.last_op(), op);
     }
 }
+
+#[tokio::test]
+async fn a_write_is_refused_if_only_an_empty_alternative_makes_it_match_everything() {
+    let node = node();
+    let optional = json!({"$or": [{}, {"no": 9}]});
+    for (query, is_refused) in [
+        (optional.clone(), true),
+        (json!({"$and": [{}, optional]}), true),
+        (json!({"$or": [{"a": 1}, optional]}), true),
+        (json!({"$or": [{"$and": [{}, {}]}, {"no": 9}]}), true),
+        (json!({"$and": [{"owner": "a"}, optional]}), false),
+        (json!({"owner": "a", "$or": [{}, {"no": 9}]}), false),
+        (
+            json!({"$or": [{"$and": [{}, {"no": 8}]}, {"no": 9}]}),
+            false,
+        ),
+        (json!({"$and": [{}, {}]}), false),
+        (json!({}), false),
+    ] {
+        for (action, is_write) in [
+            ("removeDocument", true),
+            ("deleteDocument", true),
+            ("modifyDocument", true),
+            ("updateDocument", true),
+            ("modifyAndReturnDoc", true),
+            ("countDocument", false),
+        ] {
+            let body = json!({"action": format!("database.{action}"), "collectionName": "c", "query": query, "multi": true, "data": {"$set": {"a": 1}}});
+            let answer = act(&node, body).await;
+            let code = (is_refused && is_write).then_some("INVALID_PARAM");
+            assert_eq!(answer["code"].as_str(), code, "{action} {query}: {answer}");
+        }
+    }
+}
