@@ -446,6 +446,19 @@ fn each_rand_of_a_pipeline_has_its_own_value() {
 }
 
 #[test]
+fn a_sample_of_size_zero_is_empty() {
+    let mut db = Db::new();
+    let documents: Vec<_> = (0..300).map(|n| doc! { "_id": n }).collect();
+    db.collection("c", &documents);
+    let none = || doc! { "$sample": { "size": 0 } };
+    assert!(db.run("c", &[none()]).is_empty());
+    assert!(db.run("c", &[doc! { "$skip": 1 }, none()]).is_empty());
+    let join = doc! { "$lookup": { "from": "c", "pipeline": [none()], "as": "drawn" } };
+    let joined = db.run("c", &[doc! { "$limit": 1 }, join]);
+    assert_eq!(joined, [doc! { "_id": 0, "drawn": [] }]);
+}
+
+#[test]
 fn samples_are_drawn_from_the_request() {
     let mut db = Db::new();
     let documents: Vec<_> = (0..100).map(|n| doc! { "_id": n }).collect();

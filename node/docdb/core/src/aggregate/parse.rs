@@ -129,7 +129,7 @@ impl<'a> Parser<'a> {
             "$sample" => {
                 let spec = object(name, value)?;
                 check_members(name, spec, &["size"])?;
-                Stage::Sample(count(name, required(name, spec, "size")?, 1)?)
+                Stage::Sample(count(name, required(name, spec, "size")?, 0)?)
             }
             "$facet" => Stage::Facet(self.facet(object(name, value)?)?),
             "$lookup" => Stage::Lookup(self.lookup(object(name, value)?)?),
