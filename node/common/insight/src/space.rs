@@ -45,6 +45,8 @@ const MIB: u64 = 1 << 20;
 const BUFFERED_BYTES_MAX: u64 = 256 * MIB;
 /// How long a sample of the cluster's calls counts as recent.
 const CALLS_LIFE: Duration = Duration::from_secs(10);
+/// Between two samples. The pings of idle connections count as their traffic, but are no calls.
+const IDLE_BYTES_MAX: u64 = 128;
 
 /// The last measurements.
 #[derive(Default)]
@@ -67,7 +69,10 @@ impl Calls {
     }
 
     fn note(&mut self, bytes: u64, now: Instant) {
-        if self.recent_bytes(now).is_some_and(|last| last != bytes) {
+        if self
+            .recent_bytes(now)
+            .is_some_and(|last| last.abs_diff(bytes) > IDLE_BYTES_MAX)
+        {
             self.busy_until = Some(now + CALLS_LIFE);
         }
         (self.bytes, self.expires_at) = (bytes, Some(now + CALLS_LIFE));
@@ -241,11 +246,11 @@ mod tests {
         let (mut calls, start) = (Calls::default(), Instant::now());
         for (second, bytes, is_busy) in [
             (0, 5, false),
-            (1, 5, false),
-            (2, 6, true),
-            (11, 6, true),
-            (12, 6, false),
-            (60, 9, false),
+            (1, 22, false),
+            (2, 600, true),
+            (11, 600, true),
+            (12, 600, false),
+            (60, 900, false),
         ] {
             let now = start + Duration::from_secs(second);
             calls.note(bytes, now);
@@ -256,7 +261,7 @@ mod tests {
     #[tokio::test]
     async fn a_node_learns_of_the_calls_that_other_nodes_answer() {
         let service = PeerService(Arc::new(Recorder::new(1)));
-        for (call_bytes, has_calls) in [(5, false), (0, false), (5, false), (6, true)] {
+        for (call_bytes, has_calls) in [(5, false), (0, false), (5, false), (600, true)] {
             let request = Request::new(ReportRequest { call_bytes });
             service.report(request).await.unwrap();
             assert_eq!(service.0.cluster_has_calls(), has_calls);
