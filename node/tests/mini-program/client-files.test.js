@@ -1,5 +1,5 @@
 'use strict';
-// Files, and file ids in views. Files are private here, except in the last test.
+// Files, and file ids in views. Files are private here, except in the last two tests.
 
 const assert = require('node:assert/strict');
 const { randomBytes } = require('node:crypto');
@@ -121,12 +121,29 @@ test('a view shows private files to their owner, whatever their path', async () 
   for (const value of ['/images/a.png', 'https://example.com/cloud://', '', null, undefined, 3]) assert.equal(wxs.url(value, data.yunbaseFiles), value);
 });
 
+async function assertEachUploadChangesUrl(path) {
+  const app = launch({ install: { url: urls[0] } });
+  const page = instanceOf(app.globals.Page({}));
+  page.onLoad({});
+  const other = await upload(app, `${path}.other`);
+  const src = (id) => wxs.url(id, page.data.yunbaseFiles);
+  const [otherSrc, seen] = [src(other), new Set([src(idOf(path))])];
+  for (const content of ['first', 'second', 'third']) {
+    const id = await upload(app, path, content);
+    assert.deepEqual([await read(src(id)), app.client.fileUrl(id), src(other)], [content, src(id), otherSrc]);
+    seen.add(src(id));
+  }
+  assert.equal(seen.size, 4);
+}
+
+test('each upload changes the URL of a private file, and of no other', () => assertEachUploadChangesUrl('avatar/1.png'));
+
 test('the token is there at the first render of the next launch, and is renewed before it expires', async () => {
   const options = { storage: new Map(), install: { url: urls[1] } };
   const first = launch(options);
   const firstPage = await pageOf(first);
-  const id = await upload(first, 'kept');
   assert.equal(firstPage.updates, 1);
+  const id = await upload(first, 'kept');
 
   const { wx, globals, advance } = launch(options);
   const [page, left] = [0, 1].map(() => instanceOf(globals.Page({})));
@@ -210,3 +227,5 @@ test('public files need no token, and from the second launch on they show on the
   const { data } = globals.Page({});
   assert.equal(await read(wxs.url(id, data.yunbaseFiles)), 'public');
 });
+
+test('each upload changes the URL of a public file, and of no other', () => assertEachUploadChangesUrl('avatar/2.png'));

@@ -12,6 +12,14 @@ export interface ViewData {
   waiting: boolean;
   /** Present if every user may read files, which then have the same URL for all users. */
   shared?: Shared;
+  /** The recent uploads from this phone, oldest first. */
+  uploads?: Upload[];
+}
+
+export interface Upload {
+  path: string;
+  /** Milliseconds since 1970. */
+  at: number;
 }
 
 export interface Shared {

@@ -7,7 +7,7 @@ import { isList, isObject, type Members } from '../objects';
 import { onWake } from '../phone';
 import { load, save } from '../store';
 import { READ_ROUNDS } from '../transport';
-import { filePath, url, type ViewData } from './file-url.wxs';
+import { filePath, url, type Upload, type ViewData } from './file-url.wxs';
 
 /**
  * The member of each page's data. Apps often store `this.data` whole, so members of this name are left out of
@@ -29,7 +29,7 @@ export interface View {
   setData(data: Members): void;
 }
 
-interface Grant extends Omit<ViewData, 'url' | 'waiting'> {
+interface Grant extends Omit<ViewData, 'url' | 'waiting' | 'uploads'> {
   expiresAt: number;
   signInId: string;
 }
@@ -44,8 +44,8 @@ export class Views {
   private failures = 0;
   /** Whether the first grant is on its way. Without one, URLs have no token, which is enough for public files. */
   private expected = false;
-  /** The latest uploads from this phone. They bypass caches, because they may have replaced a file. */
-  private uploads: { path: string; at: number }[] = [];
+  /** The latest uploads from this phone. They get new URLs and bypass caches, because they may have replaced a file. */
+  private uploads: Upload[] = [];
 
   constructor(private client: Client) {
     this.use(client);
@@ -68,7 +68,7 @@ export class Views {
     const stored = load(this.key());
     this.grant = isObject(stored) && isList(stored.aliases) ? (stored as unknown as Grant) : undefined;
     const uploads = load(`${this.key()}:uploads`);
-    this.uploads = isList(uploads) ? (uploads as Views['uploads']) : [];
+    this.uploads = isList(uploads) ? (uploads as Upload[]) : [];
     client.transport.onWorkingChange = () => this.publish();
     this.publish();
   }
@@ -85,16 +85,13 @@ export class Views {
     const { env = '', aliases = [], token = '', expiresAt = 0, shared } = this.grant ?? {};
     const expired = Date.now() >= expiresAt;
     const waiting = this.grant ? expired && (token !== '' || shared !== undefined) : this.expected;
-    const data: ViewData = { url: this.client.transport.working, env, aliases, token: expired ? '' : token, waiting };
-    if (shared && !expired) {
-      const recent = this.uploads.filter(({ at }) => Date.now() - at < STALE_MS);
-      data.shared = { ...shared, except: shared.except.concat(recent.map(({ path }) => path)) };
-    }
+    const uploads = this.uploads.filter(({ at }) => Date.now() - at < STALE_MS);
+    const data: ViewData = { url: this.client.transport.working, env, aliases, token: expired ? '' : token, waiting, uploads };
+    if (shared && !expired) data.shared = { ...shared, except: shared.except.concat(uploads.map(({ path }) => path)) };
     return data;
   }
 
   uploaded(id: string): void {
-    if (!this.grant?.shared) return;
     this.uploads = this.uploads.concat({ path: filePath(id), at: Date.now() }).slice(-UPLOADS_MAX);
     save(`${this.key()}:uploads`, this.uploads);
     this.publish();
@@ -131,9 +128,7 @@ export class Views {
 
   private update(view: View): void {
     const data = this.data();
-    const shown = view.data?.[VIEW_DATA] as ViewData | undefined;
-    const fingerprint = (one: ViewData) => [one.url, one.env, one.token, one.waiting, one.aliases, JSON.stringify(one.shared ?? null)].join(' ');
-    if (!shown || fingerprint(shown) !== fingerprint(data)) view.setData({ [VIEW_DATA]: data });
+    if (JSON.stringify(view.data?.[VIEW_DATA]) !== JSON.stringify(data)) view.setData({ [VIEW_DATA]: data });
   }
 
   private renewIfDue(): Promise<void> | undefined {
