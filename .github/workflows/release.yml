@@ -64,6 +64,8 @@ jobs:
       CARGO_PROFILE_DIST_STRIP: symbols
       # Otherwise the binary needs the Visual C++ Redistributable.
       CARGO_TARGET_X86_64_PC_WINDOWS_MSVC_RUSTFLAGS: -Ctarget-feature=+crt-static
+      # Otherwise RocksDB is compiled for the runner's version of macOS.
+      MACOSX_DEPLOYMENT_TARGET: "11.0"
     steps:
       - name: Keep the line endings of the files that the binary embeds
         run: git config --global core.autocrlf false

@@ -176,6 +176,12 @@ test('needrestart skips the service, and keeps its other exceptions', () => {
   assert.equal(stdout, 'dbus.service yunbase.service ', stderr);
 });
 
+test('the macOS packages are built for the version that the manual names', () => {
+  const [job] = /^ {2}desktop:[^]*?^ {4}steps:/m.exec(read('../../.github/workflows/release.yml'));
+  const [, version] = /^ {6}MACOSX_DEPLOYMENT_TARGET: "(\d+)\.0"$/m.exec(job);
+  for (const page of ['install.md', 'install.zh-CN.md']) assert.ok(read(`../../docs/${page}`).includes(`macOS ${version}`), page);
+});
+
 test('both Compose files have the options that the sandbox needs', () => {
   for (const name of ['compose.yaml', 'compose.single.yaml']) {
     for (const option of ['seccomp=./seccomp.json', 'apparmor=unconfined', 'systempaths=unconfined']) {
