@@ -12,6 +12,7 @@ const path = require('node:path');
 const { Duplex } = require('node:stream');
 const { buffer } = require('node:stream/consumers');
 const { after, before, test } = require('node:test');
+const { nodeSdk } = require('../internet/clients');
 const { Cluster } = require('../internet/cluster');
 const { createCertificate, scratch, start, write } = require('../internet/programs');
 const { BINARY, jsonLines } = require('../lib/processes');
@@ -19,7 +20,7 @@ const { retry } = require('../lib/wait');
 
 const PORT = 24800;
 const NODE = `http://127.0.0.1:${PORT + 10}`;
-const NAMES = ['bare', 'tls', 'hasty', 'small', 'tiny', 'down', 'slow', 'login', 'redirect', 'password', 'silent', 'closed', 'lossy'];
+const NAMES = ['bare', 'tls', 'hasty', 'small', 'tiny', 'down', 'slow', 'login', 'redirect', 'password', 'silent', 'closed', 'lossy', 'prefix'];
 const ports = Object.fromEntries(NAMES.map((name, index) => [name, PORT + 20 + index]));
 const urlOf = (name) => (name === 'tls' ? `https://localhost:${ports.tls}` : `http://127.0.0.1:${ports[name]}`);
 const cluster = new Cluster(PORT, NODE, { public_url: `https://localhost:${PORT}` });
@@ -52,6 +53,7 @@ before(async () => {
   const locations = {
     bare: `${pass} proxy_cache_valid 10m;`,
     tls: `${pass} proxy_set_header Host 127.0.0.1; proxy_set_header X-Forwarded-For 192.0.2.7;`,
+    prefix: `${pass} proxy_set_header Host $http_host; rewrite ^/cloud(/.*) $1 break;`,
     hasty: `${pass} proxy_read_timeout 300ms;`,
     small: `${pass} client_max_body_size 40k;`,
     tiny: `${pass} client_max_body_size 1k;`,
@@ -192,6 +194,13 @@ test('a tunnel serves only the public gRPC services', async (t) => {
   for (const [name, other, offset, status] of [['Send', `${id}0`, 0, 410], ['Send', '9-1', 0, 410], ['Send', id, 1e9, 410], ['Send', id, 'x', 400], ['Other', id, 0, 400]]) {
     assert.equal((await step(name, other, offset)).status, status, `${name} ${other} ${offset}`);
   }
+});
+
+test('behind a path prefix, the signature error of node-sdk names the path', async () => {
+  const { env, secretId, secretKey } = cluster;
+  const count = (prefix) => nodeSdk({ env, secretId, secretKey, url: urlOf('prefix') + prefix }).database().collection('notes').count();
+  await count('');
+  await assert.rejects(count('/cloud'), { code: 'SIGN_PARAM_INVALID', message: /the path unchanged; a prefix such as \/cloud\// });
 });
 
 const RECIPE = fs.readFileSync(path.join(__dirname, '../../../deploy/install/proxy/baota.conf'), 'utf8').replace('http://127.0.0.1:7600', NODE);

@@ -219,7 +219,7 @@ fn refusal(message: &str) -> Failure {
 
 fn mismatch() -> Failure {
     refusal(
-        "the signature does not match: check secretId, secretKey and that proxies keep the Host header",
+        "the signature does not match: check secretId, secretKey and that proxies keep the Host header and the path unchanged; a prefix such as /cloud/ is not supported",
     )
 }
 
