@@ -155,11 +155,18 @@ test('on the host of a site, the path of an event function gets what the site ha
   const code = 'exports.main = async (event) => [event.httpMethod, event.path].join();';
   await cli('deploy', project({ desk: { 'index.js': code, 'config.json': { triggers } } }));
   await cli('site', 'deploy', write({ 'index.html': 'home', 'desk/help.html': 'help' }), '--fallback', 'index.html');
-  const send = (path, method = 'GET') => request(urls[0] + path, { method, headers: { host } });
+  const send = (path, method = 'GET', accept = '*/*') => request(urls[0] + path, { method, headers: { host, accept } });
   await retry(async () => assert.equal((await send('/desk/help.html')).text, 'help'));
   await retry(async () => assert.equal((await send('/desk/loans', 'POST')).text, 'POST,/desk/loans'));
   assert.equal((await send('/desk/loans.json')).text, 'GET,/desk/loans.json');
-  assert.equal((await send('/desk/loans')).text, 'home');
+  for (const accept of ['*/*', 'application/json, text/plain, */*', 'image/*']) {
+    const { text, headers } = await send('/desk/loans', 'GET', accept);
+    assert.equal(text, 'GET,/desk/loans');
+    assert.ok(headers.vary.split(', ').includes('accept'), headers.vary);
+  }
+  assert.equal((await send('/desk/loans', 'GET', 'text/html,*/*;q=0.8')).text, 'home');
+  assert.equal((await send('/orders/7')).text, 'home');
+  assert.equal((await send('/staff')).status, 401);
   assert.equal((await send('/staff', 'POST')).status, 401);
   assert.equal((await send('/missing.png')).status, 404);
 });

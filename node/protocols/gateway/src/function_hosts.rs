@@ -2,7 +2,7 @@
 //!
 //! * On an environment's own host name, the paths of its HTTP functions are served at the root, so that the links, redirects and
 //!   cookies of a web app work unchanged. They come before the site, and after the routes for apps. The paths of event
-//!   functions, other than `/`, get the requests that the site has no page for.
+//!   functions, other than `/`, get the requests that the site has no file for, except navigations to its fallback page.
 //! * `OPTIONS` on a function's path goes to the function. The node answers a preflight only if the function sends no CORS headers.
 //!
 //! Only this layer knows all pages of a host, so it also lets a function's redirect lead to the site or to another route.
@@ -15,7 +15,7 @@ use axum::Router;
 use axum::body::Body;
 use axum::extract::{MatchedPath, Request, State};
 use axum::http::request::Parts;
-use axum::http::{Method, StatusCode, header};
+use axum::http::{HeaderValue, Method, StatusCode, header};
 use axum::middleware::{Next, from_fn_with_state};
 use axum::response::Response;
 use tower::ServiceExt as _;
@@ -33,6 +33,10 @@ use crate::streams::Unprefixed;
 /// A request extension: the client has addressed the function at the root of its host, not below [`ROOT`].
 #[derive(Clone, Copy)]
 pub(crate) struct AtRoot;
+
+/// A request extension: with another `Accept`, the site's fallback page would have served this URL.
+#[derive(Clone, Copy)]
+struct PastFallback;
 
 struct Hosts {
     with_sites: Router,
@@ -71,7 +75,12 @@ async fn intercept(State(hosts): State<Arc<Hosts>>, request: Request, next: Next
     let is_moved = is_free && Box::pin(hosts.move_below_root(&mut parts)).await;
     let is_options = parts.method == Method::OPTIONS && parts.uri.path().starts_with(ROOT);
     let mut response = if is_moved || is_options {
+        let varies = parts.extensions.get::<PastFallback>().is_some();
         let mut response = Box::pin(hosts.serve(parts, body)).await;
+        if varies {
+            let accept = HeaderValue::from_static("accept");
+            response.headers_mut().append(header::VARY, accept);
+        }
         response.extensions_mut().insert(Kind::Functions);
         response
     } else {
@@ -128,8 +137,9 @@ impl Hosts {
         response.extensions().get() == Some(&Kind::Sites) && !response.status().is_client_error()
     }
 
-    /// Whether the site, if there is one, has nothing for the request.
-    async fn is_left_by_site(&self, parts: &Parts) -> bool {
+    /// Whether the site, if there is one, has nothing for the request. Its fallback page keeps navigations, because a
+    /// single-page app may have a page at the path of a function, such as `/login`.
+    async fn is_left_by_site(&self, parts: &mut Parts) -> bool {
         if parts.method != Method::GET && parts.method != Method::HEAD {
             return true;
         }
@@ -138,6 +148,13 @@ impl Hosts {
         *probe.uri_mut() = parts.uri.clone();
         *probe.headers_mut() = parts.headers.clone();
         let Ok(response) = self.with_sites.clone().oneshot(probe).await;
+        let varies_by = response.headers().get_all(header::VARY);
+        let is_fallback = varies_by.iter().any(|name| name == "accept");
+        let accept = head::text(&parts.headers, "accept").unwrap_or_default();
+        if is_fallback && !accept.contains("text/html") {
+            parts.extensions.insert(PastFallback);
+            return true;
+        }
         matches!(
             response.status(),
             StatusCode::NOT_FOUND | StatusCode::METHOD_NOT_ALLOWED
