@@ -36,6 +36,9 @@ function startOrigin() {
   const server = http.createServer(({ url, method, headers }, response) => {
     const request = http.request(api + url, { method, headers }, (answer) => {
       pulls.push(answer.statusCode);
+      // Some commercial CDNs ignore `Vary` and `s-maxage`, which nginx obeys.
+      delete answer.headers.vary;
+      answer.headers['cache-control'] &&= answer.headers['cache-control'].replace(/, *s-maxage=\d+/, '');
       answer.pipe(response.writeHead(answer.statusCode, answer.headers));
     });
     request.on('error', () => response.destroy()).end();
@@ -137,7 +140,7 @@ test('the host is validated, all clients use it, and stored links keep working',
   const link = await serverLink(idOf(name));
   assert.deepEqual([await bob.link(name), await read(link), await read(encodeURI(link))], [link, name, name]);
   assert.equal(await read(storedLink), 'a');
-  assert.equal(await caching(storedLink), 'public, max-age=86400, s-maxage=3600');
+  for (const url of [storedLink, atCdn(storedLink)]) assert.equal(await caching(url), 'public, max-age=3600');
   assert.equal(await caching(atNode(ann.src('a.txt'))), 'public, max-age=3600');
   assert.equal(fs.readFileSync((await bob.cloud.downloadFile({ fileID: idOf('a.txt') })).tempFilePath, 'utf8'), 'a');
 });
@@ -153,6 +156,17 @@ test(`${USERS} users who view a picture, or its thumbnail, cause one download fr
     assert.deepEqual(new Set(widths), new Set([urlOf(ann).includes(thumbnail) ? 8 : 1]));
     assert.deepEqual(responses.filter(({ url }) => !url.startsWith(`${cdn}/`) || url.includes('viewer')), []);
     assert.deepEqual(pulls, [200]);
+  }
+});
+
+test('a web page may read a picture that the cache stored for a phone or for another page', async () => {
+  for (const [name, headers] of [['phone.png', {}], ['page.png', { origin: 'https://first.example' }]]) {
+    await put(name, DOT);
+    for (const url of [await ann.link(name), ann.src(name), `${ann.src(name)}&imageMogr2/thumbnail/8x`]) {
+      await (await fetch(url, { headers })).arrayBuffer();
+      const response = await fetch(url, { headers: { origin: 'https://second.example' } });
+      assert.deepEqual(['x-cache', 'access-control-allow-origin'].map((header) => response.headers.get(header)), ['HIT', '*'], url);
+    }
   }
 });
 
@@ -175,7 +189,10 @@ test('after an overwrite, new links and the views of the uploader have the new c
   await ann.upload('avatar', 'old');
   const [link, src] = [await bob.link('avatar'), bob.src('avatar')];
   assert.deepEqual([await read(link), await read(src), await read(ann.src('avatar'))], ['old', 'old', 'old']);
+  const shown = ann.src('avatar');
   await ann.upload('avatar', 'new');
+  assert.notEqual(ann.src('avatar'), shown);
+  assert.equal((await fetch(ann.src('avatar'))).url, await bob.link('avatar'));
   for (const url of [await bob.link('avatar'), ann.src('avatar'), (await ann.again()).src('avatar'), atNode(link), atNode(src)]) assert.equal(await read(url), 'new', url);
   assert.equal(await read(src), 'old');
 });
@@ -243,7 +260,7 @@ test('thumbnails are read from disk after a restart, unless they are torn or the
   await cluster.restart(node);
   await until(async () => (await read(storedLink)) === 'a');
 
-  // With its ration used up, the node can answer only from its caches.
+  // With its quota used up, the node can answer only from its caches.
   assert.equal(await read(torn.url), torn.content);
   assert.deepEqual(fs.readFileSync(torn.file), stored);
   const statuses = [];
@@ -251,6 +268,12 @@ test('thumbnails are read from disk after a restart, unless they are torn or the
   assert.deepEqual(statuses, [...Array(63).fill(200), ...Array(7).fill(503)]);
   assert.equal(await read(whole.url), whole.content);
   assert.equal((await fetch(`${await serverLink({ fileID: idOf('dot.png'), maxAge: 60 })}&imageMogr2/thumbnail/22x`)).status, 200);
+
+  // A size that another picture uses is still made.
+  await put('other.png', Buffer.from(await (await fetch(whole.url)).arrayBuffer()));
+  for (const [url, status] of [[link, 503], [atNode(await serverLink(idOf('other.png'))), 200], [link, 200]]) {
+    assert.equal((await fetch(`${url}&imageMogr2/thumbnail/23x`)).status, status, url);
+  }
 
   await bucket.send(new s3.DeleteObjectCommand({ Bucket: cluster.env, Key: 'dot.png' }));
   assert.equal(await read(whole.url), 404);

@@ -1,10 +1,14 @@
-//! Keeps responses out of shared caches.
+//! Keeps private responses out of shared caches, and makes public ones the same for all clients.
 //!
 //! Proxies and CDNs store a response by its URL, often even if the request had credentials, and serve it after its signature
 //! has expired. Only `private` and `no-store` stop them.
 
-use axum::http::header::{CACHE_CONTROL, ETAG};
+use axum::http::header::{
+    ACCESS_CONTROL_ALLOW_ORIGIN, ACCESS_CONTROL_EXPOSE_HEADERS, CACHE_CONTROL, ETAG,
+};
 use axum::http::{HeaderMap, HeaderValue};
+use axum::response::Response;
+use yunbase_net::own_cors;
 
 /// The directives that permit or configure shared caches. `private="field"` permits them to store the rest.
 const SHARED: [&str; 4] = ["public", "private", "s-maxage", "proxy-revalidate"];
@@ -29,6 +33,16 @@ pub fn make_private(headers: &mut HeaderMap) {
     };
     let value = HeaderValue::try_from(text).unwrap_or(HeaderValue::from_static("no-store"));
     headers.insert(CACHE_CONTROL, value);
+}
+
+/// Lets every page read `response`, whatever the request's `Origin`. Some CDNs ignore `Vary`, and give a page the response
+/// that they stored for a phone or for another origin.
+pub(crate) fn allow_all_origins(response: &mut Response) {
+    let headers = response.headers_mut();
+    headers.insert(ACCESS_CONTROL_ALLOW_ORIGIN, HeaderValue::from_static("*"));
+    let exposed = HeaderValue::from_static("x-request-id,etag");
+    headers.insert(ACCESS_CONTROL_EXPOSE_HEADERS, exposed);
+    own_cors::keep(response);
 }
 
 #[cfg(test)]

@@ -10,6 +10,8 @@
 //! | `arrival` | incoming bodies: how slow they may be, and why one was rejected |
 //! | `download` | `GET` and `HEAD` |
 //! | `thumbnails`, `thumbnail_folder` | smaller copies of pictures, and their caches in memory and on disk |
+//! | `thumbnail_quota` | how many new thumbnails shared links can cause |
+//! | `charset` | whether a text file is declared as UTF-8 |
 //! | `known` | the same transfers for handlers that have already authenticated the caller |
 //! | `conditions`, `range` | conditional and range requests |
 //! | `answer` | XML errors with the four fields that clients read |
@@ -23,6 +25,7 @@
 
 mod answer;
 mod arrival;
+mod charset;
 mod conditions;
 mod download;
 pub mod form;
@@ -31,6 +34,7 @@ pub mod part_head;
 pub mod range;
 mod selection;
 mod thumbnail_folder;
+mod thumbnail_quota;
 mod thumbnails;
 #[cfg(test)]
 mod transfer_test;
@@ -51,10 +55,13 @@ use yunbase_base::clock::Clock;
 use yunbase_base::cluster::records::CLUSTER_ENV;
 use yunbase_base::ids::adopt_request_id;
 use yunbase_base::system_store::Scope;
+use yunbase_net::cors;
 
+use self::charset::{Charset, Charsets};
 use crate::address;
 use crate::error::{StorageError, StorageResult};
 use crate::file_service::FileService;
+use crate::record::FileRecord;
 
 pub use answer::escape as escape_xml;
 pub use known::user_metadata;
@@ -74,6 +81,8 @@ pub struct TransferState {
     uploads: Arc<Semaphore>,
     downloads: Arc<Semaphore>,
     thumbnails: Arc<Thumbnails>,
+    charsets: Charsets,
+    allows_all_origins: bool,
 }
 
 impl TransferState {
@@ -84,6 +93,8 @@ impl TransferState {
             uploads: Arc::new(Semaphore::new(limits.uploads_max)),
             downloads: Arc::new(Semaphore::new(limits.downloads_max)),
             thumbnails: Arc::new(Thumbnails::new(None, None)),
+            charsets: Charsets::new(),
+            allows_all_origins: false,
             door,
             keys,
             clock,
@@ -96,6 +107,20 @@ impl TransferState {
     pub fn with_thumbnails(mut self, thumbnails: Arc<Thumbnails>) -> Self {
         self.thumbnails = thumbnails;
         self
+    }
+
+    /// If `origins` allows all pages, downloads that a shared cache may keep say so to every client.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_cors_origins(mut self, origins: &[String]) -> Self {
+        self.allows_all_origins = origins.iter().any(|origin| origin == cors::ANY);
+        self
+    }
+
+    /// Whether a text file is clearly in an encoding other than UTF-8.
+    #[doc(hidden)]
+    pub async fn has_legacy_charset(&self, record: &FileRecord) -> bool {
+        self.charsets.of(&self.door.files, record).await == Charset::Other
     }
 
     fn now_s(&self) -> i64 {

@@ -119,6 +119,7 @@ impl Server {
                 let sent = self.send(scope, parts, file, &CONDITIONS, REVALIDATE);
                 let mut response = sent.await?;
                 let headers = response.headers_mut();
+                // The gateway also recognizes the fallback page by this header.
                 headers.append(header::VARY, HeaderValue::from_static("accept"));
                 response
             }
@@ -157,7 +158,7 @@ impl Server {
                 download.headers.insert(name, value.clone());
             }
         }
-        let record = FileRecord {
+        let mut record = FileRecord {
             path: file.path.clone(),
             size: file.size,
             content_type: media_type(&file.path),
@@ -168,6 +169,13 @@ impl Server {
             modified_at_ms: 0,
             content: file.content.clone(),
         };
+        // The header would override a page's own `<meta charset="gbk">`.
+        if let Some(bare) = record.content_type.strip_suffix("; charset=utf-8")
+            && encoding(&file.path).is_none()
+            && self.transfers.has_legacy_charset(&record).await
+        {
+            record.content_type = bare.to_owned();
+        }
         let mut response = self.transfers.send(scope, &record, &download).await?;
         let is_refused = response.status().is_client_error();
         let headers = response.headers_mut();

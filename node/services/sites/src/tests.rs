@@ -60,13 +60,21 @@ impl Fixture {
 
     /// Uploads each file as one chunk, and returns the request that deploys them.
     async fn request(&self, files: &[(&str, &str)]) -> DeploySiteRequest {
+        let files: Vec<_> = files
+            .iter()
+            .map(|(path, text)| (*path, text.as_bytes()))
+            .collect();
+        self.binary_request(&files).await
+    }
+
+    async fn binary_request(&self, files: &[(&str, &[u8])]) -> DeploySiteRequest {
         let id = UploadId(7);
         let upload = self.stage.door.files.chunk_upload(&scope(), id).unwrap();
         let mut listed = Vec::new();
         for (path, text) in files {
             let mut pieces = Vec::new();
             if !text.is_empty() {
-                let chunk = Chunk::new(Bytes::from(text.to_string())).unwrap();
+                let chunk = Chunk::new(Bytes::copy_from_slice(text)).unwrap();
                 let (hash, bytes) = (chunk.hash(), text.len() as u32);
                 Piece { hash, bytes }.encode(&mut pieces);
                 pieces.extend(upload.put(vec![chunk]).await.unwrap()[0]);
@@ -431,6 +439,27 @@ async fn a_deploy_names_each_option_that_it_drops() {
     assert_eq!(warnings.len(), options.len(), "{warnings:?}");
     for (warning, option) in warnings.iter().zip(options) {
         assert!(warning.contains(option), "{warning}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn text_in_another_encoding_is_not_declared_as_utf8() {
+    let fixture = Fixture::new().await;
+    let cases = [
+        ("index.html", "退货".as_bytes(), "text/html; charset=utf-8"),
+        ("gbk.html", b"\xcd\xcb\xbb\xf5", "text/html"),
+        ("a.css.gz", b"\x1f\x8b\xff", "text/css; charset=utf-8"),
+    ];
+    let files = cases.map(|(path, content, _)| (path, content));
+    let request = fixture.binary_request(&files).await;
+    fixture
+        .sites
+        .deploy(&scope(), request, "test")
+        .await
+        .unwrap();
+    for (path, _, expected) in cases {
+        let (_, headers, _) = fixture.send(get(&format!("/{path}")).method("HEAD")).await;
+        assert_eq!(headers["content-type"], expected);
     }
 }
 

@@ -21,7 +21,7 @@ use super::selection::{Selected, select};
 use super::thumbnails::{Audience, Thumbnail};
 use super::{Place, TransferState, answer, permit, text};
 use crate::address;
-use crate::caching::make_private;
+use crate::caching::{allow_all_origins, make_private};
 use crate::error::{StorageError, StorageResult};
 use crate::files::FileBody;
 use crate::issuers::{self, Issuer};
@@ -40,10 +40,8 @@ const VIEWER: &str = "viewer";
 
 /// For links without a host for files. Caches may serve the file for this long after it or its rules have changed.
 const LINK_CACHE_CONTROL: &str = "public, max-age=600";
-/// The same with a host for files.
+/// The same with a host for files. Phones and CDNs get one time, because some CDNs ignore `s-maxage`.
 const HOSTED_CACHE_CONTROL: &str = "public, max-age=3600";
-/// The same for a link that names the current version. Whoever asks for a link after an overwrite gets another one.
-const HOSTED_VERSION_CACHE_CONTROL: &str = "public, max-age=86400, s-maxage=3600";
 
 /// What a browser may do with a file: show it, in an origin of its own, without scripts.
 const SANDBOX: &str = "sandbox";
@@ -92,6 +90,8 @@ pub(super) async fn serve(
     let mut response = respond(state, parts, &scope.request_id, asked, &record, permit).await?;
     if !reader.allows_shared_caches() {
         make_private(response.headers_mut());
+    } else if state.allows_all_origins {
+        allow_all_origins(&mut response);
     }
     let has_own_policy = || {
         record
@@ -104,7 +104,6 @@ pub(super) async fn serve(
     {
         let is_current = query.version == Some(lasting::version_of(&record));
         let policy = match sharing::files_url(service, &scope.env) {
-            Some(_) if is_current => HOSTED_VERSION_CACHE_CONTROL,
             Some(_) => HOSTED_CACHE_CONTROL,
             None if is_current || query.link.is_none() => LINK_CACHE_CONTROL,
             None => "no-cache",
@@ -391,6 +390,7 @@ async fn content(
         range.start,
         range.end.saturating_sub(1)
     );
+    let media_type = state.charsets.content_type(&state.door.files, record).await;
     let body = if is_head || length == 0 {
         Body::empty()
     } else {
@@ -405,7 +405,7 @@ async fn content(
     let mut response = Response::new(body);
     *response.status_mut() = code;
     let headers = response.headers_mut();
-    let media_type = HeaderValue::from_str(&record.content_type)
+    let media_type = HeaderValue::from_str(&media_type)
         .unwrap_or(HeaderValue::from_static("application/octet-stream"));
     headers.insert(header::CONTENT_TYPE, media_type);
     headers.insert(header::CONTENT_LENGTH, HeaderValue::from(length));

@@ -4,7 +4,6 @@
 
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -17,6 +16,7 @@ use yunbase_base::priority::Thread;
 use yunbase_images::Recipe;
 
 use super::thumbnail_folder::Folder;
+use super::thumbnail_quota::Quota;
 use crate::error::{StorageError, StorageResult};
 use crate::files::Files;
 use crate::record::FileRecord;
@@ -39,10 +39,6 @@ const WAIT_MAX: Duration = Duration::from_secs(30);
 const DISK_BYTES_MAX: u64 = 512 << 20;
 /// After this time a thumbnail is read from the disk again, which records there that it is in use.
 const MEMORY_LIFE: Duration = Duration::from_secs(3600);
-/// How many thumbnails of one picture are made for strangers within [`RATION_PERIOD`]. An app uses a few sizes.
-const RATION: u32 = 64;
-const RATION_PERIOD: Duration = Duration::from_secs(3600);
-const RATIONED_PICTURES_MAX: u64 = 8192;
 
 /// A media type and its content.
 pub(super) type Thumbnail = (&'static str, Bytes);
@@ -60,11 +56,10 @@ pub(super) enum Audience {
 pub struct Thumbnails {
     /// By [`key_of`], so an entry is never out of date.
     cache: Cache<blake3::Hash, Thumbnail>,
-    /// Why rendering failed, by the same key. A repeated request takes no decoder and no part of a ration.
+    /// Why rendering failed, by the same key. A repeated request takes no decoder and no part of the quota.
     refusals: Cache<blake3::Hash, String>,
     folder: Option<Arc<Folder>>,
-    /// How many thumbnails were made for strangers, by the hash of the picture's chunk list.
-    rations: Cache<blake3::Hash, Arc<AtomicU32>>,
+    quota: Quota,
     decoders: Arc<Semaphore>,
     waiting: Semaphore,
 }
@@ -86,12 +81,6 @@ pub(super) fn key_of(record: &FileRecord, recipe: &Recipe) -> blake3::Hash {
 
 fn busy() -> StorageError {
     StorageError::TooMany("this node is busy with other thumbnails; retry later".to_owned())
-}
-
-fn over_ration() -> StorageError {
-    StorageError::TooMany(format!(
-        "{RATION} new thumbnails of this picture were requested within an hour, which is the limit for shared links; use fewer sizes, or a URL with a `maxAge`"
-    ))
 }
 
 impl Thumbnails {
@@ -126,11 +115,7 @@ impl Thumbnails {
                 .time_to_live(MEMORY_LIFE)
                 .build(),
             folder,
-            rations: Cache::builder()
-                .max_capacity(RATIONED_PICTURES_MAX)
-                .eviction_policy(EvictionPolicy::lru())
-                .time_to_live(RATION_PERIOD)
-                .build(),
+            quota: Quota::new(),
             decoders: Arc::new(Semaphore::new(decoders as usize)),
             waiting: Semaphore::new(WAITING_MAX),
         }
@@ -160,36 +145,35 @@ impl Thumbnails {
         if let Some(known) = self.in_memory(&key) {
             return known;
         }
+        let picture = blake3::hash(&record.content.pieces);
         if let Some(known) = self.read_from_disk(key).await {
+            self.quota.record_use(picture, recipe);
             return Ok(known);
         }
         let size = record.bytes();
         check_size(size)?;
-        let made = (audience == Audience::Strangers).then(|| {
-            let picture = blake3::hash(&record.content.pieces);
-            self.rations.get_with(picture, Arc::default)
-        });
-        // Also before waiting, so that such requests take no place from others.
-        if (made.as_ref()).is_some_and(|made| made.load(Ordering::Relaxed) >= RATION) {
-            return Err(over_ration());
-        }
+        // Checked before waiting, so that refused requests take no place from others.
+        let allowance = match audience {
+            Audience::Strangers => Some(self.quota.check(picture, recipe)?),
+            Audience::Known => None,
+        };
         let decoder = self.decoder().await?;
         // Another request may have made it meanwhile.
         if let Some(known) = self.in_memory(&key) {
             return known;
         }
-        if made.is_some_and(|made| made.fetch_add(1, Ordering::Relaxed) >= RATION) {
-            return Err(over_ration());
+        if let Some(allowance) = allowance {
+            allowance.spend()?;
         }
         let mut source = Vec::with_capacity(size as usize);
         let mut pieces = files.open(record, 0..size);
         while let Some(piece) = pieces.try_next().await? {
             source.extend_from_slice(&piece);
         }
-        let (recipe, cache) = (recipe.clone(), self.cache.clone());
+        let (steps, cache) = (recipe.clone(), self.cache.clone());
         let (folder, refusals) = (self.folder.clone(), self.refusals.clone());
         let work = move || {
-            let rendered = render(&recipe, &source);
+            let rendered = render(&steps, &source);
             match &rendered {
                 Ok(thumbnail) => {
                     cache.insert(key, thumbnail.clone());
@@ -201,7 +185,9 @@ impl Thumbnails {
             }
             rendered
         };
-        on_idle_thread(decoder, work).await
+        let thumbnail = on_idle_thread(decoder, work).await?;
+        self.quota.record_use(picture, recipe);
+        Ok(thumbnail)
     }
 
     /// The media type and content that `steps`, such as `imageView2/2/w/320`, make of a file. The caller checks access to it.

@@ -11,6 +11,8 @@ use futures::stream;
 use http_body_util::BodyExt;
 use tower::ServiceExt;
 use yunbase_base::call::{KeyDirectory, SecretKey};
+use yunbase_net::member_origins::MemberOrigins;
+use yunbase_net::{cors, own_cors};
 
 use super::{TransferState, router};
 use crate::links::{TicketCondition, UploadTicket};
@@ -179,6 +181,65 @@ async fn the_type_is_what_the_sender_knows() {
             expected,
             "{announced:?} {sent:?}"
         );
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn utf8_text_is_declared_without_changing_the_stored_type() {
+    let stage = Stage::new().await;
+    let (utf8, gbk) = ("退货".as_bytes(), &b"\xcd\xcb\xbb\xf5"[..]);
+    let long = utf8.repeat(50_000);
+    for (name, given, content, stored, added) in [
+        ("须知.txt", false, utf8, "text/plain", "; charset=utf-8"),
+        ("须知.md", false, utf8, "text/markdown", "; charset=utf-8"),
+        ("a.csv", true, &long[..], "text/csv", "; charset=utf-8"),
+        ("须知.txt", false, gbk, "text/plain", ""),
+        ("a.txt", true, utf8, "text/plain; charset=gbk", ""),
+        ("a.txt", true, utf8, "text/x-own", ""),
+        ("a.png", false, utf8, "image/png", ""),
+    ] {
+        let mut ticket = ticket(name);
+        ticket.content_type = given.then(|| stored.to_owned());
+        ticket.bytes_max = 1 << 20;
+        assert_eq!(put(&stage, &ticket, content.to_vec()).await.status, 200);
+        let record = stage.door.files.stat(&Stage::scope(ENV), &path(name)).await;
+        assert_eq!(record.unwrap().unwrap().content_type, stored);
+        for request in [
+            Request::get(target(name)),
+            Request::head(target(name)),
+            Request::get(target(name)).header("range", "bytes=1-2"),
+        ] {
+            let got = send(&stage, request.body(Body::empty()).unwrap()).await;
+            assert_eq!(got.header("content-type"), format!("{stored}{added}"));
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_cacheable_file_allows_all_origins_only_if_the_node_does() {
+    const PAGE: &str = "https://a.example";
+    let stage = Stage::new().await;
+    put(&stage, &ticket("a"), "x").await;
+    for (allowed, uri, origin, expected) in [
+        ("*", target("a"), None, Some("*")),
+        ("*", target("a"), Some(PAGE), Some("*")),
+        ("*", signed(&stage, "a"), Some(PAGE), Some(PAGE)),
+        (PAGE, target("a"), Some(PAGE), Some(PAGE)),
+        (PAGE, target("a"), Some("https://b.example"), None),
+    ] {
+        let allowed = [allowed.to_owned()];
+        let state = TransferState::new(stage.door.clone(), Arc::new(OneEnv), stage.clock());
+        let layer = cors::for_apps(&allowed, MemberOrigins::new(stage.documents().map()));
+        let routes = own_cors::with_default(router(state.with_cors_origins(&allowed)), layer);
+        let mut request = Request::get(&uri);
+        if let Some(origin) = origin {
+            request = request.header("origin", origin);
+        }
+        let request = request.body(Body::empty()).unwrap();
+        let response = routes.oneshot(request).await.unwrap();
+        let sent = response.headers().get("access-control-allow-origin");
+        let sent = sent.map(|value| value.to_str().unwrap());
+        assert_eq!(sent, expected, "{allowed:?} {uri} {origin:?}");
     }
 }
 
