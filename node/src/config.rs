@@ -8,7 +8,6 @@
 mod keys;
 mod memory;
 mod node;
-mod runtime;
 #[cfg_attr(
     not(target_os = "linux"),
     allow(dead_code, reason = "`recovery` needs Linux")
@@ -461,7 +460,9 @@ impl Config {
             chunk_audit_interval: seconds("chunk_audit_interval_s")?,
             file_retention: seconds("file_retention_s")?,
             functions_runtime: match layers.text("functions_runtime") {
-                "" => runtime::default_directory(Path::new(layers.text("data_dir"))),
+                "" => {
+                    yunbase_functions::host::runtime_directory(Path::new(layers.text("data_dir")))
+                }
                 folder => PathBuf::from(folder),
             },
             functions_node: PathBuf::from(layers.text("functions_node")),

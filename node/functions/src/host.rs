@@ -2,9 +2,11 @@
 //!
 //! | module | owns |
 //! |---|---|
+//! | `directory` | where the runtime is |
 //! | `machine` | why the sandbox cannot start here |
 //! | `runtime` | Node.js and the shared packages |
 
+mod directory;
 mod machine;
 mod runtime;
 
@@ -16,6 +18,7 @@ use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncReadExt};
 
 use crate::sandbox::{Isolation, Launcher, ProtectionState, SandboxOptions, WORKER_SCRIPT};
+pub use directory::{has_runtime, runtime_directory};
 pub(crate) use machine::Machine;
 
 /// Begins the name of every [`Lack`]. In a node's status it tells them from the protections.

@@ -138,7 +138,8 @@ function translationProblems(file) {
   });
   compare('code blocks', (page) => page.blocks, ({ lines: actual }, { lines: expected }) => {
     if (actual.length !== expected.length) return `code block of ${actual.length} lines, but ${expected.length} in English`;
-    const at = actual.findIndex((line, index) => withoutCommentText(line) !== withoutCommentText(expected[index]));
+    const isChineseOutput = (/** @type {string} */ line) => expected[0] === '```text' && /\p{Script=Han}/u.test(line);
+    const at = actual.findIndex((line, index) => !isChineseOutput(line) && withoutCommentText(line) !== withoutCommentText(expected[index]));
     if (at >= 0) return `code block has ${JSON.stringify(actual[at])}, but ${JSON.stringify(expected[at])} in English`;
   });
   return problems;

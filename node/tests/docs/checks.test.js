@@ -85,6 +85,7 @@ for (const [defect, from, to, expected] of [
   ['another language of a block', '```js', '```ts', /code block has "```ts"/],
   ['a missing line of code', '#!/bin/sh\n', '', /code block of 4 lines, but 5/],
   ['another command', 'get ', 'put ', /^line 11: code block has "put /],
+  ['a translated command', 'get ', '获取 ', /^line 11: code block has "获取 /],
   ['other indentation', 'call(', ' call(', /code block has " call/],
   ['another interpreter', '/bin/sh', '/bin/bash', /code block has .*bash/],
   ['a change after // in a URL', 'example.com', 'example.org', /code block has .*example\.org/],

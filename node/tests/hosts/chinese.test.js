@@ -1,4 +1,4 @@
-// `doctor` and the report of `migrate` under a Chinese locale.
+// The commands under a Chinese locale.
 'use strict';
 
 const assert = require('node:assert/strict');
@@ -8,7 +8,7 @@ const test = require('node:test');
 
 const { checks } = require('../../console/src/i18n/zh/doctor.json');
 const { Cluster } = require('../internet/cluster');
-const { scratch, succeed, write } = require('../internet/programs');
+const { run, scratch, succeed, write } = require('../internet/programs');
 const { BINARY } = require('../lib/processes');
 const { retry } = require('../lib/wait');
 
@@ -74,13 +74,50 @@ test('the report of migrate has the same lines and specifics in Chinese, and its
   const migrate = (/** @type {NodeJS.ProcessEnv} */ env, /** @type {string[]} */ ...flags) =>
     succeed(BINARY, ['migrate', path.join(scratch, '商店'), '--url', 'https://api.example.com', ...flags], { env });
   assert.equal(await migrate(CHINESE, '--dry-run', '-o', 'json'), await migrate({}, '--dry-run', '-o', 'json'));
-  assert.match(await migrate(CHINESE), /^已改动：\n {2}新建 /m);
+  assert.match(await migrate(CHINESE), /^已完成：\n {2}改动文件 4 个/m);
 
   const [english, chinese] = [await migrate({}), await migrate(CHINESE)];
   assert.equal(chinese.split('\n').length, english.split('\n').length);
   for (const part of specifics(english)) assert.ok(chinese.includes(part), `${part} in ${chinese}`);
-  for (const line of chinese.split('\n').filter((text) => /^\S|^ {2}\*/.test(text))) assert.match(line, HAN);
+  for (const line of chinese.split('\n').filter((text) => /^\S|^ +\d+\. /.test(text))) assert.match(line, HAN);
   assert.doesNotMatch(chinese, /\b(the|is|and|of)\b/);
-  assert.match(chinese, /^ {2}\* 项目中没有该云函数；.*\n {6}lost：app\/app\.js:4$/m);
+  assert.match(chinese, /^ +\d+\. 项目中没有该云函数；.*\n {8}lost：app\/app\.js:4$/m);
   assert.match(chinese, /已跳过：该文件不是 UTF-8 编码/);
+});
+
+test('init, dev and deploy explain themselves and the common mistakes in Chinese, and their JSON stays as it is', async (t) => {
+  const yunbase = (/** @type {string[]} */ ...words) => run(BINARY, words, { env: CHINESE });
+  const created = await yunbase('init', 'app');
+  assert.match(created.stderr, /^下一步：\n {2}cd app$/m);
+  assert.equal(created.stdout, await succeed(BINARY, ['init', 'english']));
+  assert.match((await yunbase('init', 'app')).stderr, /^error: .* 已存在；/);
+  assert.match((await yunbase('deploy', 'app')).stderr, /中没有 dev\.json；请运行 `yunbase dev/);
+
+  t.after(() => yunbase('dev', 'stop'));
+  const started = await yunbase('dev', '--detach', `--port=${PORT}`);
+  assert.equal(started.stdout, `http://127.0.0.1:${PORT}\n`);
+  assert.match(started.stderr, /^控制台账号：[^]*^environment `demo` is ready/m);
+  assert.match((await yunbase('dev', '--dir=second', `--port=${PORT}`)).stderr, /用作 HTTP 端口/);
+  assert.equal((await yunbase('deploy', 'app', '--dry-run')).stdout, await succeed(BINARY, ['deploy', 'app', '--dry-run']));
+  assert.match((await yunbase('deploy', 'app', '-o', 'table')).stdout, /^类型 +名称 +变更.*\n集合 +posts +新建/);
+
+  for (const [index, [file, content, expected]] of /** @type {[string, string, RegExp][]} */ ([
+    ['yunbase.json', '{"aliases": [] "policy": {}}', /不是有效的 JSON：这里应为 `,` 或 `}`（第 1 行第 16 列）/],
+    ['yunbase.json', '{"colections": {}}', /未知字段 `colections`/],
+    ['yunbase.json', '{"policy": {"nope": 1}}', /未知的策略设置 `nope`/],
+    ['yunbase.json', '{"collections": {"a": {"rules": {"read": "auth.id == 1"}}}}', /auth 只有 openid/],
+    ['pay/config.json', '{"timeout": "long"}', /`timeout` 必须是整数/],
+    ['pay/package.json', '{}', /云函数缺少模块 "index"/],
+    ['pay/index.js', 'exports.other = 1', /没有导出函数 "main".*\n +建议：如果/],
+    ['pay/index.js', "require('absent')", /缺少依赖 absent；请运行 "npm install absent"/],
+  ]).entries()) {
+    write(`wrong${index}/${file}`, content);
+    const [chinese, json] = [await yunbase('deploy', `wrong${index}`), await yunbase('deploy', `wrong${index}`, '-o', 'json')];
+    assert.match(chinese.stderr, expected);
+    assert.doesNotMatch(json.stderr, HAN);
+    assert.ok(json.status && chinese.status === json.status, chinese.stderr);
+  }
+  assert.match((await yunbase('deploy', 'app', '--env=nope')).stderr, /INVALID_ENV: 环境“nope”不存在/);
+  assert.equal((await yunbase('dev', 'stop')).stderr, '已停止\n');
+  assert.match((await yunbase('deploy', 'app', '--timeout=1')).stderr, /UNAVAILABLE: 无法连接 .*`yunbase dev`/);
 });

@@ -1,6 +1,7 @@
 'use strict';
-// Follows docs/first-app.md. An `sh` block is run, and a `text` block after it is its output. A `js` block replaces, and a `diff`
-// block edits, the file that is named just before it. The tests of the manual check that the translation has the same blocks.
+// Follows docs/first-app.md, and its translation under a Chinese locale.
+// An `sh` block is run, and a `text` block after it is its output. A `js` block replaces, and a `diff`
+// block edits, the file that is named just before it.
 
 const assert = require('node:assert/strict');
 const { spawnSync } = require('node:child_process');
@@ -30,7 +31,7 @@ const ENV = {
   YUNBASE_TARGET: fs.existsSync('/var/lib/yunbase') ? '.yunbase' : undefined,
 };
 
-const blocksOf = (page) => [...page.matchAll(/(?:`(?<file>[^`\n]+)`:\n\n)?^```(?<kind>\w*)\n(?<text>[^]*?)\n```$/gm)].map(({ groups }) => groups);
+const blocksOf = (page) => [...page.matchAll(/(?:`(?<file>[^`\n]+)`[:：]\n\n)?^```(?<kind>\w*)\n(?<text>[^]*?)\n```$/gm)].map(({ groups }) => groups);
 
 /** Each lane has its own network. A run without root shares the machine's, where a developer's node may have the default port. */
 async function withFreePort(page) {
@@ -43,9 +44,9 @@ async function withFreePort(page) {
 }
 
 /** Runs a command on a terminal, because the output in a pipe is JSON. */
-function runOnTerminal(command, cwd) {
+function runOnTerminal(command, cwd, locale) {
   const { error, status, stdout } = spawnSync('script', ['--quiet', '--return', '--command', command, '/dev/null'],
-    { cwd, env: ENV, encoding: 'utf8', timeout: 120_000 });
+    { cwd, env: { ...ENV, LANG: locale }, encoding: 'utf8', timeout: 120_000 });
   assert.ifError(error);
   return { status, output: stripVTControlCharacters(stdout).replaceAll('\r\n', '\n') };
 }
@@ -58,7 +59,7 @@ function patternOf(shown) {
 }
 
 /** Runs a block, and returns the directory in which it ends. Its last command must fail if the page shows an error; no other may. */
-function runCommands(text, shown, directory) {
+function runCommands(text, shown, directory, locale) {
   const commands = text.split('\n');
   let printed = '';
   for (const [index, command] of commands.entries()) {
@@ -66,8 +67,8 @@ function runCommands(text, shown, directory) {
       directory = path.join(directory, command.slice('cd '.length));
       continue;
     }
-    const { status, output } = runOnTerminal(command, directory);
-    const mustFail = index === commands.length - 1 && /^error: /m.test(shown);
+    const { status, output } = runOnTerminal(command, directory, locale);
+    const mustFail = index === commands.length - 1 && /^(error: |错误：)/m.test(shown);
     assert.equal(status !== 0, mustFail, `${command} ended with ${status}:\n${output}`);
     printed += output;
   }
@@ -82,20 +83,38 @@ function applyDiff(file, diff) {
   fs.writeFileSync(file, parts.join(without('-')));
 }
 
-test('the commands and edits of the tutorial give the output that it shows', async (t) => {
+/** Follows a page, and runs `beforeStop` in the project before the last block. */
+async function follow(t, page, locale, beforeStop) {
   fs.chmodSync(write('bin/npm', NPM), 0o755);
-  let directory = scratch;
-  t.after(() => runOnTerminal('yunbase dev stop --dir my-app/.yunbase', scratch));
+  const home = fs.mkdtempSync(path.join(scratch, 'home-'));
+  let directory = home;
+  t.after(() => runOnTerminal('yunbase dev stop --dir my-app/.yunbase', home));
 
-  const blocks = blocksOf(await withFreePort(PAGE));
-  assert.equal(blocks.length * 2, PAGE.match(/```/g).length, 'a code block was not recognized');
+  const blocks = blocksOf(await withFreePort(page));
+  assert.equal(blocks.length * 2, page.match(/```/g).length, 'a code block was not recognized');
   while (blocks.length > 0) {
+    if (blocks.length === 1) beforeStop((command) => runOnTerminal(command, directory, locale).output);
     const { file, kind, text } = blocks.shift();
-    if (kind === 'sh') directory = runCommands(text, blocks[0]?.kind === 'text' ? blocks.shift().text : '...', directory);
+    if (kind === 'sh') directory = runCommands(text, blocks[0]?.kind === 'text' ? blocks.shift().text : '...', directory, locale);
     else if (kind === 'js' && file) fs.writeFileSync(path.join(directory, file), `${text}\n`);
     else if (kind === 'diff' && file) applyDiff(path.join(directory, file), text);
     else assert.fail(`this block is neither commands, their output, nor an edit of a named file:\n${text}`);
   }
+}
+
+test('the tutorial gives the output that it shows, and doctor faults none of its functions', (t) => follow(t, PAGE, 'C.UTF-8', (run) => {
+  const findings = run('yunbase doctor');
+  assert.match(findings, /problems? found/);
+  assert.doesNotMatch(findings, /`(summary|like)`/);
+}));
+
+test('so does its translation, and JSON stays English', (t) => {
+  const page = fs.readFileSync(path.join(ROOT, 'docs/first-app.zh-CN.md'), 'utf8');
+  return follow(t, page, 'zh_CN.UTF-8', (run) => {
+    const json = run('yunbase trace first-like | cat') + run('yunbase deploy -o json');
+    assert.match(json, /"fix":"create the collection[^]*"change": "unchanged"/);
+    assert.doesNotMatch(json, /\p{Script=Han}/u);
+  });
 });
 
 test('the commands use only syntax that bash and PowerShell share', () => {

@@ -4,12 +4,13 @@
 const assert = require('node:assert/strict');
 const { execFileSync } = require('node:child_process');
 const { once } = require('node:events');
-const { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } = require('node:fs');
+const { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } = require('node:fs');
 const net = require('node:net');
 const os = require('node:os');
 const path = require('node:path');
 const test = require('node:test');
 const { BINARY, assertSuccess, run, start, succeedSync } = require('../lib/processes');
+const { retry } = require('../lib/wait');
 
 const port = Number(process.env.YUNBASE_TEST_PORT || 17600) + 1100;
 /** First port of the clusters that must fail to start. */
@@ -137,4 +138,53 @@ test('serve refuses the development sign-in on the same data, and dev stop stops
   writeFileSync(path.join(cwd, '.yunbase/node1/pid'), String(node.child.pid));
   await succeed('dev', 'stop');
   assert.deepEqual(await node.exited, [0, null]);
+});
+
+test('a foreground dev outlives a killed node, but not dev stop, and leaves its successor alone', { timeout: 120_000 }, async (t) => {
+  const foreground = async (...words) => {
+    const dev = start(BINARY, ['dev', ...words], { cwd });
+    t.after(dev.kill);
+    await dev.ready(() => dev.log.includes('is ready'));
+    return dev;
+  };
+  const first = await foreground();
+  process.kill(Number(readFileSync(path.join(cwd, '.yunbase/node1/pid'), 'utf8')), 'SIGKILL');
+  await retry(() => succeed('dev', 'restart-node', '1'));
+  assert.equal(first.child.exitCode, null);
+
+  // It does not see the moment between the two clusters.
+  first.child.kill('SIGSTOP');
+  await succeed('dev', 'stop');
+  const second = await foreground();
+  assert.deepEqual(await first.stop('SIGCONT'), [0, null]);
+  assert.ok((await fetch(`${url}/readyz`)).ok);
+  await succeed('dev', 'stop');
+  assert.deepEqual(await second.exited, [0, null]);
+
+  const ephemeral = await foreground('--dir=brief', '--ephemeral', `--port=${port}`);
+  await succeed('dev', 'stop', '--dir=brief');
+  assert.deepEqual(await ephemeral.exited, [0, null]);
+  assert.equal(existsSync(path.join(cwd, 'brief')), false);
+});
+
+test('dev uses the runtime of its package; without one, deploy names fn setup', async (t) => {
+  const { YUNBASE_FUNCTIONS_RUNTIME: runtime, ...env } = process.env;
+  const [program, app] = [path.join(cwd, 'usr/bin/yunbase'), path.join(cwd, 'packaged')];
+  cpSync(BINARY, program, { dereference: true });
+  mkdirSync(app);
+  const packaged = (...words) => run(program, words, { cwd: app, env });
+  t.after(() => packaged('dev', 'stop'));
+  assert.match((await packaged('init')).stderr, /fn setup/);
+  assert.match((await packaged('dev', '--detach', `--port=${otherPort}`)).stderr, /fn setup/);
+  const { stderr } = await packaged('deploy');
+  assert.match(stderr, /yunbase fn setup/);
+  assert.doesNotMatch(stderr, /npm install|delete the function's node_modules/);
+  await packaged('dev', 'stop');
+
+  mkdirSync(path.join(cwd, 'usr/lib/yunbase'), { recursive: true });
+  symlinkSync(runtime, path.join(cwd, 'usr/lib/yunbase/functions-runtime'));
+  for (const words of [['init', '../another'], ['dev', '--detach'], ['deploy']]) {
+    assert.doesNotMatch(assertSuccess(await packaged(...words), words).stderr, /fn setup/);
+  }
+  assert.equal(JSON.parse((await packaged('fn', 'invoke', 'summary')).stdout).total, 0);
 });

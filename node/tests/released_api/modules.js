@@ -44,6 +44,8 @@ class Module {
       else if (kind === 'include_proto!') this.#loadProtocol();
       else if (kind === 'use') this.imports.push(...parseUse(item.tokens.slice(1)).map((one) => ({ ...one, isPublic })));
       else if (kind === 'impl') this.impls.push({ ...item, scope: this });
+      // A private module with `#[path]` is a copy of another crate's file.
+      else if (kind === 'mod' && !isPublic && item.attributes.some(([{ text }]) => text === 'path')) continue;
       else if (kind === 'mod') this.bind(name, this.#loadChild(item, path.join(folder, name)), isPublic);
       else this.bind(name, { ...item, scope: this }, isPublic);
     }

@@ -9,6 +9,7 @@ use yunbase_client::{Client, ClientBuilder};
 
 use crate::failure::CliError;
 use crate::management::Management;
+use crate::say;
 use crate::target::{Target, TargetArgs};
 
 /// The flags that every command on an environment takes.
@@ -115,8 +116,12 @@ impl EnvironmentArgs {
 
     fn of(&self, cluster: Target) -> Result<Environment, CliError> {
         let env = self.env.clone().or_else(|| cluster.env.clone());
-        let env =
-            env.ok_or_else(|| CliError::usage("a URL target requires --env (or YUNBASE_ENV)"))?;
+        let env = env.ok_or_else(|| {
+            CliError::usage(say!(
+                "a URL target requires --env (or YUNBASE_ENV)",
+                "目标是 URL 时，必须指定 --env（或 YUNBASE_ENV）"
+            ))
+        })?;
         Ok(Environment { cluster, env })
     }
 }
@@ -127,6 +132,7 @@ impl Environment {
         let mut builder = Client::builder()
             .endpoints(self.cluster.endpoints.iter().cloned())
             .env(&self.env)
+            .retry_if(crate::retries::allow)
             .deadline(self.cluster.deadline);
         if let Some(pem) = crate::connect::ca_certificates() {
             builder = builder.ca_certificate_pem(pem);
@@ -174,8 +180,9 @@ impl Environment {
 
     /// For messages: what a command acts on.
     pub fn describe(&self) -> String {
-        format!(
+        say!(
             "environment {} at {}",
+            "环境 {}（{}）",
             self.env,
             self.cluster.endpoints.join(", ")
         )

@@ -11,6 +11,7 @@ use yunbase_client::Collection;
 
 use crate::exit::Exit;
 use crate::failure::CliError;
+use crate::say;
 
 /// Pause before the first question: an index over a small collection is built at once.
 const PAUSE_MIN: Duration = Duration::from_millis(20);
@@ -36,7 +37,10 @@ async fn wait(collection: &Collection<Document>, name: &str) -> Result<(), CliEr
             .iter()
             .find(|index| index.get_str("name").is_ok_and(|known| known == name))
             .ok_or_else(|| {
-                let message = format!("index {name} was dropped while it was being built");
+                let message = say!(
+                    "index {name} was dropped while it was being built",
+                    "索引 {name} 在构建期间被删除"
+                );
                 CliError::new(Exit::NotFound, message)
             })?;
         match index.get_str("state") {
@@ -58,8 +62,10 @@ async fn wait(collection: &Collection<Document>, name: &str) -> Result<(), CliEr
 fn failed(name: &str, index: &Document) -> CliError {
     let reason = index.get_str("error").unwrap_or("no reason given");
     let code = reason.split(':').next().unwrap_or_default();
-    let message =
-        format!("index {name} could not be built: {reason}; drop it with `db index drop`");
+    let message = say!(
+        "index {name} could not be built: {reason}; drop it with `db index drop`",
+        "索引 {name} 构建失败：{reason}；请用 `db index drop` 删除它"
+    );
     CliError::new(Exit::of_code(code), message)
 }
 
@@ -68,7 +74,7 @@ fn spinner(name: &str) -> ProgressBar {
         .unwrap_or_else(|_| ProgressStyle::default_spinner());
     let spinner = ProgressBar::new_spinner()
         .with_style(style)
-        .with_message(format!("building index {name}"));
+        .with_message(say!("building index {name}", "正在构建索引 {name}"));
     spinner.enable_steady_tick(SPINNER_TICK);
     spinner
 }

@@ -2,11 +2,23 @@
 //!
 //! Output that programs read, such as JSON, must never depend on it.
 
+mod errors;
+
 use std::borrow::Cow;
 use std::fmt::{self, Display, Formatter};
+use std::io::{self, IsTerminal as _};
 use std::ops::Deref;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use serde::{Serialize, Serializer};
+
+use crate::output::Format;
+
+#[doc(hidden)]
+pub use errors::translated;
+
+/// Like the locale, this applies to the whole process.
+static HAS_CHINESE_MESSAGES: AtomicBool = AtomicBool::new(false);
 
 /// A language that the commands speak.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -22,6 +34,33 @@ impl Language {
     /// The language of the user, from the locale variables or else from the system's display language.
     pub fn current() -> Self {
         Self::of(|name| std::env::var(name).ok(), display_language)
+    }
+
+    /// Makes messages follow the locale, unless `--output` asks for JSON. A command that calls this must keep its messages
+    /// out of its results.
+    #[doc(hidden)]
+    pub fn select(output: Option<Format>) {
+        let is_chinese =
+            matches!(output, None | Some(Format::Table)) && Self::current() == Self::Chinese;
+        HAS_CHINESE_MESSAGES.store(is_chinese, Ordering::Relaxed);
+    }
+
+    /// The language of messages: English, unless the command has called [`Self::select`].
+    #[doc(hidden)]
+    pub fn of_messages() -> Self {
+        match HAS_CHINESE_MESSAGES.load(Ordering::Relaxed) {
+            true => Self::Chinese,
+            false => Self::English,
+        }
+    }
+
+    /// The language of the words that scripts and the editor extension search for in standard error, such as `error:`.
+    #[doc(hidden)]
+    pub fn of_markers() -> Self {
+        match io::stderr().is_terminal() {
+            true => Self::of_messages(),
+            false => Self::English,
+        }
     }
 
     /// Returns the argument that belongs to this language.
@@ -81,6 +120,27 @@ macro_rules! text {
     };
 }
 
+/// Like `format!`, with an English and a Chinese format string, of which it uses that in the language of messages.
+#[doc(hidden)]
+#[macro_export]
+macro_rules! say {
+    ($english:literal, $chinese:literal $(, $argument:expr)* $(,)?) => {
+        match $crate::language::Language::of_messages() {
+            $crate::language::Language::Chinese => format!($chinese $(, $argument)*),
+            _ => format!($english $(, $argument)*),
+        }
+    };
+}
+
+/// Prints the result of `say!` as a line on standard error.
+#[doc(hidden)]
+#[macro_export]
+macro_rules! sayln {
+    ($($argument:tt)*) => {
+        eprintln!("{}", $crate::say!($($argument)*))
+    };
+}
+
 impl Text {
     /// A message that is computed.
     pub fn new(english: impl Into<String>, chinese: impl Into<String>) -> Self {
@@ -106,6 +166,12 @@ impl Text {
     /// The message in `language`.
     pub fn get(&self, language: Language) -> &str {
         language.pick(&*self.english, &*self.chinese)
+    }
+
+    /// The message in the language of messages.
+    #[doc(hidden)]
+    pub fn localized(&self) -> &str {
+        self.get(Language::of_messages())
     }
 
     /// The Chinese message, as a part of another one.

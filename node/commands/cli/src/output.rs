@@ -9,11 +9,12 @@ use std::io::{self, IsTerminal, Write};
 
 use bson::Document;
 use clap::{Args, ValueEnum};
-use console::style;
+use console::Style;
 use serde_json::{Value, json};
 
 use crate::ejson;
 use crate::failure::CliError;
+use crate::language::{Language, translated};
 use table::Content;
 
 /// The flag that every command with a result takes.
@@ -128,12 +129,12 @@ pub fn line(text: impl Display) {
 
 /// Prints an error on standard error. Labels have a colour on a terminal, unless `NO_COLOR` is set.
 pub fn print_error(text: impl Display) {
-    eprintln!("{} {text}", style("error:").for_stderr().red().bold());
+    print_labelled(&Style::new().red().bold(), ["error:", "错误："], &text);
 }
 
 /// Prints a warning on standard error.
 pub fn print_warning(text: impl Display) {
-    eprintln!("{} {text}", style("warning:").for_stderr().yellow().bold());
+    print_labelled(&Style::new().yellow().bold(), ["warning:", "警告："], &text);
 }
 
 /// A user's text for a terminal: its later lines are indented, and it has no control characters.
@@ -146,7 +147,16 @@ pub fn plain(text: &str) -> String {
 
 /// Prints a note on standard error.
 pub fn print_note(text: impl Display) {
-    eprintln!("{} {text}", style("note:").for_stderr().cyan());
+    print_labelled(&Style::new().cyan(), ["note:", "提示："], &text);
+}
+
+fn print_labelled(style: &Style, [english, chinese]: [&str; 2], text: &dyn Display) {
+    let (label, space) = Language::of_markers().pick((english, " "), (chinese, ""));
+    eprintln!(
+        "{}{space}{}",
+        style.apply_to(label).for_stderr(),
+        translated(text)
+    );
 }
 
 /// Writes documents to `out`.

@@ -5,6 +5,7 @@
 //! lists.
 
 use std::path::{Path, PathBuf};
+use std::sync::{Once, OnceLock};
 use std::time::Duration;
 
 use clap::Args;
@@ -14,6 +15,7 @@ use yunbase_client::auth::Credentials;
 use crate::exit::Exit;
 use crate::failure::CliError;
 use crate::operators::{last_operator, stored};
+use crate::say;
 
 /// The default folder of a development cluster.
 const DEV_DIRECTORY: &str = ".yunbase";
@@ -109,14 +111,16 @@ impl TargetArgs {
             .rsplit_once(':')
             .is_some_and(|(_, port)| port.parse::<u16>().is_ok());
         if has_port && !holds_dev_json(&folder) {
-            let message = format!(
-                "--target {named} is neither a directory nor a URL; use --target http://{named}"
+            let message = say!(
+                "--target {named} is neither a directory nor a URL; use --target http://{named}",
+                "--target {named} 既不是目录也不是 URL；请使用 --target http://{named}"
             );
             return Err(CliError::new(Exit::NotFound, message));
         }
         if !holds_dev_json(&folder) {
-            let message = format!(
+            let message = say!(
                 "dev.json not found in {}; run `yunbase dev --dir {}`, or specify a node with --target http://...",
+                "{} 中没有 dev.json；请运行 `yunbase dev --dir {}`，或用 --target http://... 指定节点",
                 folder.display(),
                 crate::output::shell::word(&folder)
             );
@@ -140,8 +144,9 @@ impl Target {
     /// The key, for what cannot be asked without one.
     pub fn require_credentials(&self) -> Result<Credentials, CliError> {
         self.credentials.clone().ok_or_else(|| {
-            let message = format!(
+            let message = say!(
                 "no credentials for {}; run `yunbase login`, or set YUNBASE_SECRET_ID and YUNBASE_SECRET_KEY",
+                "没有 {} 的凭据；请运行 `yunbase login`，或设置 YUNBASE_SECRET_ID 和 YUNBASE_SECRET_KEY",
                 self.endpoints.join(", ")
             );
             CliError::new(Exit::Auth, message)
@@ -150,17 +155,32 @@ impl Target {
 }
 
 fn secret_key() -> Result<Option<String>, CliError> {
+    static WARNED: Once = Once::new();
+    Ok(read_secret_key()?.inspect(|secret| {
+        WARNED.call_once(|| crate::warn_of_padding(secret, "YUNBASE_SECRET_KEY(_FILE)"));
+    }))
+}
+
+fn read_secret_key() -> Result<Option<String>, CliError> {
+    // A command may resolve its target several times, but a pipe can be read only once.
+    static PIPED: OnceLock<String> = OnceLock::new();
+    if let Some(secret) = PIPED.get() {
+        return Ok(Some(secret.clone()));
+    }
     let direct = std::env::var("YUNBASE_SECRET_KEY").ok();
     let (None, Some(path)) = (&direct, std::env::var_os("YUNBASE_SECRET_KEY_FILE")) else {
         return Ok(direct);
     };
-    let text = yunbase_base::text::read_file(Path::new(&path)).map_err(|error| {
+    let secret = crate::read_key(Path::new(&path)).map_err(|error| {
         CliError::usage(format!(
             "cannot read YUNBASE_SECRET_KEY_FILE {}: {error}",
             path.display()
         ))
     })?;
-    Ok(Some(text.trim_end_matches(['\r', '\n']).to_owned()))
+    if !Path::new(&path).is_file() {
+        PIPED.get_or_init(|| secret.clone());
+    }
+    Ok(Some(secret))
 }
 
 fn holds_dev_json(path: &Path) -> bool {

@@ -1,10 +1,14 @@
 //! `yunbase trace`: shows one request with everything that it caused, or lists the failed ones.
 
+pub(crate) mod fix;
+
 use std::collections::HashMap;
 
 use clap::Args;
+use console::{Alignment, pad_str};
 use serde_json::{Value, json};
 use yunbase_base::call::LoginType;
+use yunbase_base::error_code::ErrorCode;
 use yunbase_client::proto::FunctionLogEntry;
 use yunbase_proto::traces_client::TracesClient;
 use yunbase_proto::{GetTraceRequest, ListFailedRequestsRequest, Span, Trace};
@@ -13,8 +17,10 @@ use crate::connection::Connection;
 use crate::environment::{Environment, EnvironmentArgs};
 use crate::exit::Exit;
 use crate::failure::{CliError, conclude};
+use crate::language::{Language, translated};
 use crate::moment::shown;
 use crate::output::{Format, OutputArgs, Printed, line, plain, print_note};
+use crate::say;
 
 /// Above the spans of several nodes and the output of their calls.
 const RESPONSE_BYTES_MAX: usize = 64 << 20;
@@ -36,6 +42,7 @@ pub struct TraceCommand {
 impl TraceCommand {
     /// Carries out the command.
     pub async fn run(self) -> Exit {
+        Language::select(self.output.output);
         conclude(self.try_run().await)
     }
 
@@ -47,13 +54,15 @@ impl TraceCommand {
         let trace = fetch(&target, id).await?;
         if trace.spans.is_empty() && trace.calls.is_empty() {
             if !trace.silent_nodes.is_empty() {
-                let message = format!(
-                    "the nodes that responded have no trace of request `{id}`; retry when all nodes are reachable"
+                let message = say!(
+                    "the nodes that responded have no trace of request `{id}`; retry when all nodes are reachable",
+                    "已响应的节点上没有请求 `{id}` 的调用链；请在所有节点都能访问时重试"
                 );
                 return Err(CliError::new(Exit::Unavailable, message));
             }
-            let message = format!(
+            let message = say!(
                 "environment `{}` has no trace of request `{id}`; only function calls and failed requests have one, for up to a day",
+                "环境 `{}` 没有请求 `{id}` 的调用链；只有云函数调用和失败的请求才有调用链，最多保留一天",
                 target.env
             );
             return Err(CliError::new(Exit::NotFound, message));
@@ -103,8 +112,9 @@ pub(crate) async fn fetch(target: &Environment, id: &str) -> Result<Trace, CliEr
 
 fn note_silent(nodes: &[u64]) {
     for node in nodes {
-        print_note(format_args!(
-            "node {node} did not respond, so its requests are missing"
+        print_note(say!(
+            "node {node} did not respond, so its requests are missing",
+            "节点 {node} 没有响应，其上的请求未能显示"
         ));
     }
 }
@@ -122,44 +132,9 @@ fn caller(span: &Span) -> String {
     text
 }
 
-/// The fix as a command. An app chose the target, so only a plain name is put into a command that may be pasted.
-fn fix(span: &Span, env: &str) -> Option<String> {
-    let is_plain = span.target.starts_with(char::is_alphanumeric)
-        && span
-            .target
-            .chars()
-            .all(|c| c.is_alphanumeric() || "_-".contains(c));
-    let name = if is_plain { &span.target } else { "NAME" };
-    let fix = match span.fix.as_str() {
-        "create_collection" => {
-            format!("create the collection: yunbase db collection create {name}")
-        }
-        "change_rules" => format!("change the query, or the rules: yunbase rules set {name} MODE"),
-        "change_file_rules" => {
-            "change the rules for files: yunbase rules set _sys.files MODE".to_owned()
-        }
-        "change_invoke_rule" => {
-            format!("change who may call it: yunbase policy set invoke.{name}=RULE")
-        }
-        // For a join, the message names another collection than the target.
-        "add_index" if span.message.contains("yunbase db index create") => {
-            return Some("add the index that the message names".to_owned());
-        }
-        "add_index" => format!("add an index: yunbase db index create {name} FIELD..."),
-        "deploy_function" => format!("deploy the function: yunbase deploy --only {name}"),
-        "name_environment" => {
-            "correct `env` in the app, or add its name: yunbase env alias add NAME".to_owned()
-        }
-        "raise_quota" => {
-            "raise the quota that the message names: yunbase policy set SETTING=VALUE".to_owned()
-        }
-        _ => return None,
-    };
-    Some(format!("{fix} --env {env}"))
-}
-
 /// Each span with its details, indented below the function call that made it.
 pub(crate) fn text(trace: &Trace, env: &str) -> String {
+    let language = Language::of_messages();
     let (mut lines, mut depths) = (Vec::new(), HashMap::<&str, usize>::new());
     let mut calls: Vec<&FunctionLogEntry> = trace.calls.iter().collect();
     for span in &trace.spans {
@@ -184,22 +159,24 @@ pub(crate) fn text(trace: &Trace, env: &str) -> String {
         lines.push(format!("{indent}{}", plain(&head)));
         let mut detail = |name: &str, text: &str| {
             if !text.is_empty() {
-                lines.push(format!("{indent}  {name:<7} {}", plain(text)));
+                let name = pad_str(name, 7, Alignment::Left, None);
+                lines.push(format!("{indent}  {name} {}", plain(text)));
             }
         };
         if depth == 0 {
             detail(
-                "request",
-                &format!(
+                language.pick("request", "请求"),
+                &say!(
                     "{} at {} on node {}",
+                    "{}，{}，节点 {}",
                     span.request_id,
                     shown(span.started_at_ms),
                     span.node
                 ),
             );
-            detail("caller", &caller(span));
+            detail(language.pick("caller", "调用方"), &caller(span));
         }
-        detail("event", &span.event);
+        detail(language.pick("event", "入参"), &span.event);
         for call in calls.extract_if(.., |call| {
             call.request_id == span.call_id && call.function == span.target
         }) {
@@ -207,10 +184,17 @@ pub(crate) fn text(trace: &Trace, env: &str) -> String {
                 .iter()
                 .for_each(|line| detail(&line.level, &line.text));
         }
-        detail("result", &span.result);
-        detail("message", &span.message);
-        detail("rules", &span.rules);
-        detail("fix", &fix(span, env).unwrap_or_default());
+        detail(language.pick("result", "返回值"), &span.result);
+        // The message of this code is whatever the function threw.
+        let message = match span.code.as_str() == ErrorCode::FunctionInvocationFailed {
+            true => span.message.clone(),
+            false => translated(&span.message),
+        };
+        detail(language.pick("message", "原因"), &message);
+        detail(language.pick("rules", "规则"), &span.rules);
+        if let Some(fix) = fix::of(span, env) {
+            detail(language.pick("fix", "处理"), fix.get(language));
+        }
     }
     // Their spans have expired.
     for call in calls {
@@ -228,7 +212,11 @@ pub(crate) fn text(trace: &Trace, env: &str) -> String {
         );
     }
     if trace.omitted > 0 {
-        lines.push(format!("… and {} more requests", trace.omitted));
+        lines.push(say!(
+            "… and {} more requests",
+            "…另有 {} 个请求",
+            trace.omitted
+        ));
     }
     lines.join("\n")
 }
@@ -239,7 +227,7 @@ fn span_json(span: &Span, env: &str) -> Value {
         "node": span.node, "took_us": span.took_us, "action": span.action, "target": span.target, "source": span.source,
         "caller_kind": span.caller_kind, "caller": span.caller, "openid": span.openid, "login_type": span.login_type,
         "code": span.code, "message": span.message, "event": span.event, "result": span.result, "rules": span.rules,
-        "fix": fix(span, env).unwrap_or_default(),
+        "fix": fix::of(span, env).as_deref().unwrap_or_default(),
     });
     if let Value::Object(members) = &mut value {
         members.retain(|_, value| value != "");

@@ -12,6 +12,7 @@
 //! | `entry_module` | the encoding and the exports of a function's first script |
 //! | `settings`, `triggers` | read a function's settings and triggers from the project files |
 //! | `cloudbaserc`, `placeholders` | the vendor's configuration file, and `{{env.NAME}}` in it |
+//! | `dotenv` | reads `.env` files |
 //! | `project_file`, `schema` | read `yunbase.json`; plan and apply it |
 //! | `function_entries` | check and apply the member `functions` of `yunbase.json` |
 //! | `lenient_json` | reads the project's JSON files |
@@ -34,6 +35,7 @@ mod broken;
 mod cloudbaserc;
 mod dependencies;
 mod deployed;
+mod dotenv;
 mod entry_module;
 mod function_entries;
 mod installer;
@@ -66,6 +68,7 @@ use self::upload::{Upload, UploadArgs};
 use yunbase_cli::environment::EnvironmentArgs;
 use yunbase_cli::exit::Exit;
 use yunbase_cli::failure::{CliError, conclude};
+use yunbase_cli::language::Language;
 use yunbase_cli::output::{OutputArgs, Printed};
 
 #[doc(hidden)]
@@ -134,6 +137,7 @@ impl From<HowArgs> for How {
 impl DeployCommand {
     /// Carries out the command.
     pub async fn run(self) -> Exit {
+        Language::select(self.output.output);
         let deployed = async {
             let (printed, upload) = self.carry_out().await?;
             self.output.printed(printed)?;
@@ -151,7 +155,7 @@ impl DeployCommand {
         let project = Project::find(&self.dir, &environment.env)?.only(&self.only)?;
         let upload = self.upload.check(&project.folder)?;
         let rows = roll_out(project, &environment, self.how.into()).await?;
-        Ok((Printed::Rows(rows), upload))
+        Ok((crate::table::rows(rows, self.output), upload))
     }
 }
 

@@ -25,7 +25,9 @@ pub use yunbase_cli::dev_layout::{Addresses, DevJson, Layout, Settings};
 use process::Lifetime;
 use yunbase_cli::exit::Exit;
 use yunbase_cli::failure::CliError;
+use yunbase_cli::language::Language;
 use yunbase_cli::output::print_error;
+use yunbase_cli::{say, sayln};
 
 /// Run a local development cluster of 1, 3 or 5 nodes on loopback and create an environment.
 #[derive(Debug, Args)]
@@ -100,6 +102,7 @@ fn parse_nodes(text: &str) -> Result<u16, String> {
 impl DevCommand {
     /// Runs the command.
     pub async fn run(self) -> Exit {
+        Language::select(None);
         let outcome = match self.action {
             None => start::run(self.start, self.lan).await,
             Some(Action::Stop(args)) => stop(&args),
@@ -145,8 +148,9 @@ fn used(dir: &DirArgs) -> Result<(Layout, Settings), Problem> {
     let settings = layout.settings()?.ok_or_else(|| {
         Problem::new(
             Exit::NotFound,
-            format!(
+            say!(
                 "no development cluster found in {}",
+                "{} 中没有开发集群",
                 layout.path().display()
             ),
         )
@@ -160,7 +164,7 @@ fn stop(args: &DirArgs) -> Result<Exit, Problem> {
     if settings.ephemeral {
         std::fs::remove_dir_all(layout.path())?;
     }
-    eprintln!("stopped");
+    sayln!("stopped", "已停止");
     Ok(Exit::Ok)
 }
 
@@ -169,13 +173,20 @@ async fn restart_node(args: &DirArgs, k: u16) -> Result<Exit, Problem> {
     if k == 0 || k > settings.nodes {
         return Err(Problem::new(
             Exit::NotFound,
-            format!("node number must be between 1 and {}", settings.nodes),
+            say!(
+                "node number must be between 1 and {}",
+                "节点编号必须在 1 到 {} 之间",
+                settings.nodes
+            ),
         ));
     }
     if let Some(pid) = process::running(&layout, k) {
         return Err(Problem::new(
             Exit::Conflict,
-            format!("node {k} is running as process {pid}"),
+            say!(
+                "node {k} is running as process {pid}",
+                "节点 {k} 正在运行，进程号 {pid}"
+            ),
         ));
     }
     let pid = process::start(&layout, k, Lifetime::Detached)?;
@@ -186,6 +197,9 @@ async fn restart_node(args: &DirArgs, k: u16) -> Result<Exit, Problem> {
         json.write(&layout)?;
     }
     start::wait_ready(&layout, &settings, k..=k).await?;
-    eprintln!("node {k} is ready as process {pid}");
+    sayln!(
+        "node {k} is ready as process {pid}",
+        "节点 {k} 已就绪，进程号 {pid}"
+    );
     Ok(Exit::Ok)
 }

@@ -29,10 +29,10 @@ use crate::deploy::{HowArgs, Project, roll_out};
 use yunbase_cli::environment::{Environment, EnvironmentArgs};
 use yunbase_cli::exit::Exit;
 use yunbase_cli::failure::{CliError, conclude};
+use yunbase_cli::language::Language;
 use yunbase_cli::output::{OutputArgs, Printed, shell};
 
 pub(super) use entry::{plain as printable, text as entry_text};
-pub(super) use setup::RUNTIME_FOLDER;
 
 /// Examples of everything that one does with a function.
 const EXAMPLES: &str = "\
@@ -129,6 +129,12 @@ impl FunctionCommand {
     /// Carries out the command.
     pub async fn run(self) -> Exit {
         let output = self.shared.output;
+        if matches!(
+            self.verb,
+            Verb::New(_) | Verb::Setup(_) | Verb::Deploy(_) | Verb::Invoke(_)
+        ) {
+            Language::select(output.output);
+        }
         conclude(match self.carry_out().await {
             Ok(Some(printed)) => output.printed(printed),
             Ok(None) => Ok(()),
@@ -142,7 +148,7 @@ impl FunctionCommand {
         let printed = match self.verb {
             Verb::New(args) => args.run()?,
             Verb::List => look::list(&Session::of(target)?).await?,
-            Verb::Deploy(args) => args.run(target).await?,
+            Verb::Deploy(args) => args.run(target, *output).await?,
             Verb::Invoke(args) => args.run(&Session::of(target)?, *output).await?,
             Verb::Logs(args) => return args.run(&Session::of(target)?, *output).await,
             Verb::Versions { name } => look::versions(&Session::of(target)?, &name).await?,
@@ -156,7 +162,7 @@ impl FunctionCommand {
 }
 
 impl DeployArgs {
-    async fn run(self, target: &EnvironmentArgs) -> Result<Printed, CliError> {
+    async fn run(self, target: &EnvironmentArgs, output: OutputArgs) -> Result<Printed, CliError> {
         let unpacked = tempfile::tempdir().map_err(|error| {
             CliError::failed(format!("cannot create a directory for zip files: {error}"))
         })?;
@@ -167,7 +173,7 @@ impl DeployArgs {
             false => Project::of_paths(&self.paths, name, unpacked.path(), env)?,
         };
         let rows = roll_out(project, &target, self.how.into()).await?;
-        Ok(Printed::Rows(rows))
+        Ok(crate::table::rows(rows, output))
     }
 }
 

@@ -15,7 +15,10 @@ use yunbase_base::collections::check_env_name;
 use sample::{DEFAULT_APPID, DEFAULT_ENV, DEFAULT_URL};
 use yunbase_cli::exit::Exit;
 use yunbase_cli::failure::{CliError, conclude};
-use yunbase_cli::output::{ChangeArgs, OutputArgs, Printed, shell};
+use yunbase_cli::language::Language;
+use yunbase_cli::output::{ChangeArgs, OutputArgs, shell};
+use yunbase_cli::say;
+use yunbase_functions::host::{has_runtime, runtime_directory};
 
 /// Create a sample Mini Program with a list, image upload, a cloud function and live updates.
 #[derive(Debug, Args)]
@@ -44,6 +47,7 @@ pub struct InitCommand {
 impl InitCommand {
     /// Runs the command.
     pub async fn run(self) -> Exit {
+        Language::select(self.output.output);
         conclude(self.create())
     }
 
@@ -63,11 +67,12 @@ impl InitCommand {
         let rows = files
             .iter()
             .map(|(path, _)| json!({ "file": path, "change": change }));
-        self.output.printed(Printed::Rows(rows.collect()))?;
+        self.output
+            .printed(crate::table::rows(rows.collect(), self.output))?;
         if !dry_run {
             eprintln!("\n{}", self.next_steps());
             if self.phone_check {
-                eprintln!("{}", phone_check::NEXT_STEP);
+                eprintln!("{}", phone_check::NEXT_STEP.localized());
             }
         }
         Ok(())
@@ -84,7 +89,9 @@ impl InitCommand {
                 if env != DEFAULT_ENV {
                     options.push_str(&format!(" --env {env}"));
                 }
-                steps.push("yunbase fn setup".to_owned());
+                if !has_runtime(&runtime_directory(&self.dir.join(".yunbase"))) {
+                    steps.push("yunbase fn setup".to_owned());
+                }
                 steps.push(format!("yunbase dev --detach{options}"));
                 steps.push("yunbase deploy".to_owned());
             }
@@ -102,8 +109,9 @@ impl InitCommand {
                 steps.push(format!("yunbase deploy {target} --env {env}"));
             }
         }
-        format!(
+        say!(
             "Next steps:\n  {}\nThen import the directory in WeChat DevTools. README.md explains how to release the app.",
+            "下一步：\n  {}\n然后在微信开发者工具中导入该目录。发布方法见 README.md。",
             steps.join("\n  ")
         )
     }
@@ -159,8 +167,9 @@ fn require_absent(dir: &Path, files: &[(&str, String)]) -> Result<(), CliError> 
         let is_in_the_way =
             |entry: &&Path| entry.symlink_metadata().is_ok() && (*entry == path || !entry.is_dir());
         if let Some(existing) = path.ancestors().find(is_in_the_way) {
-            let message = format!(
+            let message = say!(
                 "{} already exists; name a new directory, or use `yunbase migrate` for an existing Mini Program",
+                "{} 已存在；请指定一个新目录，已有的小程序请使用 `yunbase migrate`",
                 existing.display()
             );
             return Err(CliError::new(Exit::Conflict, message));
@@ -184,7 +193,11 @@ fn write_all(dir: &Path, files: &[(&str, String)]) -> Result<(), CliError> {
             for path in created {
                 let _ = fs::remove_file(path);
             }
-            let message = format!("cannot write {}: {error}", path.display());
+            let message = say!(
+                "cannot write {}: {error}",
+                "无法写入 {}：{error}",
+                path.display()
+            );
             return Err(CliError::failed(message));
         }
     }

@@ -9,6 +9,7 @@ pub mod functions;
 pub mod init;
 mod paths;
 pub mod site;
+mod table;
 
 use clap::ArgMatches;
 use yunbase_cli::dispatch::parsed;

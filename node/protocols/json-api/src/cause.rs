@@ -41,7 +41,7 @@ impl<'a> Cause<'a> {
     fn find(message: &'a str, levels: usize) -> Option<Self> {
         let levels = levels.checked_sub(1)?;
         catalog::TEMPLATES.iter().find_map(|&(kind, template)| {
-            let parameters = parameters(template, message)?;
+            let parameters = catalog::parameters(template, message)?;
             let nested = parameters.get(NESTED).copied();
             let cause = nested.and_then(|text| Self::find(text, levels));
             Some(Self {
@@ -51,27 +51,6 @@ impl<'a> Cause<'a> {
             })
         })
     }
-}
-
-/// The text of `message` for each `{name}` of `template`. A parameter ends at the first occurrence of the text that
-/// follows it, except for the last one, which takes all that remains.
-fn parameters<'a>(
-    template: &'static str,
-    message: &'a str,
-) -> Option<BTreeMap<&'static str, &'a str>> {
-    let mut pieces = template.split('{').peekable();
-    let mut rest = message.strip_prefix(pieces.next()?)?;
-    let mut found = BTreeMap::new();
-    while let Some(piece) = pieces.next() {
-        let (name, after) = piece.split_once('}')?;
-        let (value, remaining) = match pieces.peek() {
-            Some(_) => rest.split_once(after)?,
-            None => (rest.strip_suffix(after)?, ""),
-        };
-        found.insert(name, value);
-        rest = remaining;
-    }
-    rest.is_empty().then_some(found)
 }
 
 #[cfg(test)]

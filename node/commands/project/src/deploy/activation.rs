@@ -11,6 +11,8 @@ use super::broken::Broken;
 use super::deployed::conflict;
 use yunbase_cli::exit::Exit;
 use yunbase_cli::failure::CliError;
+use yunbase_cli::language::translated;
+use yunbase_cli::say;
 
 /// A function that differs from its live version.
 pub(super) struct Due {
@@ -97,8 +99,11 @@ impl Activation {
     async fn explained(&mut self, error: Error, batch: &[DeployedFunction]) -> CliError {
         if error.is_unknown() {
             self.is_unknown = true;
-            let message =
-                format!("{error}; deploy again (functions that are already live are not affected)");
+            let message = say!(
+                "{}; deploy again (functions that are already live are not affected)",
+                "{}；请重新部署（已生效的云函数不受影响）",
+                translated(&error)
+            );
             return CliError::new(CliError::from(error).exit, message);
         }
         if error.kind() == ErrorKind::Refused

@@ -4,21 +4,39 @@ use std::path::{Path, PathBuf};
 
 use crate::functions::printable;
 use yunbase_cli::failure::CliError;
+use yunbase_cli::language::{Text, translated};
 use yunbase_cli::output::print_warning;
+use yunbase_cli::say;
 
 /// Parts of load errors, and remedies that a node cannot know because they concern the project.
-const REMEDIES: [(&str, &str); 3] = [
+static REMEDIES: [(&str, Text); 4] = [
+    (
+        "`yunbase fn setup",
+        Text::fixed(
+            "to restart a development cluster, run `yunbase dev stop` and then `yunbase dev`",
+            "要重启开发集群，请依次运行 `yunbase dev stop` 和 `yunbase dev`",
+        ),
+    ),
     (
         "has no function \"main\"",
-        "if it is a web server that scf_bootstrap starts, set \"type\": \"HTTP\" in its config.json",
+        Text::fixed(
+            "if it is a web server that scf_bootstrap starts, set \"type\": \"HTTP\" in its config.json",
+            "如果它是由 scf_bootstrap 启动的 Web 服务，请在它的 config.json 中设置 \"type\": \"HTTP\"",
+        ),
     ),
     (
         "which is not in its node_modules",
-        "if package.json or a dependency already lists the package, delete the function's node_modules so that the deploy installs all of it",
+        Text::fixed(
+            "if package.json or a dependency already lists the package, delete the function's node_modules so that the deploy installs all of it",
+            "如果 package.json 或某个依赖已经列出了这个包，请删除该云函数的 node_modules，部署时会完整安装",
+        ),
     ),
     (
         "Error: Cannot find module '.",
-        "check the path and its case, and that neither `ignore` nor .yunbaseignore leaves the file out",
+        Text::fixed(
+            "check the path and its case, and that neither `ignore` nor .yunbaseignore leaves the file out",
+            "请检查路径及其大小写，并确认 `ignore` 和 .yunbaseignore 没有排除该文件",
+        ),
     ),
 ];
 
@@ -44,9 +62,15 @@ impl Broken {
         let reason = &self.error.message;
         let reason = reason.strip_prefix(&own).unwrap_or(reason);
         let remedy = REMEDIES.iter().find(|(sign, _)| reason.contains(sign));
-        let remedy = remedy.map_or_else(String::new, |(_, remedy)| format!("\nhint: {remedy}"));
+        let remedy = remedy.map_or_else(String::new, |(_, remedy)| {
+            say!("\nhint: {}", "\n建议：{}", remedy.localized())
+        });
+        let reason = translated(&reason);
         let (name, folder) = (&self.name, self.folder.display());
-        printable(&format!("function `{name}` in {folder}:\n{reason}{remedy}"))
+        printable(&say!(
+            "function `{name}` in {folder}:\n{reason}{remedy}",
+            "云函数 `{name}`（{folder}）：\n{reason}{remedy}"
+        ))
     }
 }
 
@@ -57,11 +81,17 @@ pub(super) fn refuse(broken: &[Broken], can_skip: bool) -> Result<(), CliError> 
     };
     let reasons: Vec<String> = broken.iter().map(Broken::describe).collect();
     let remedy = match can_skip {
-        true => "\nadd --skip-broken to deploy the other functions",
-        false => "",
+        true => say!(
+            "\nadd --skip-broken to deploy the other functions",
+            "\n加上 --skip-broken 可以部署其余云函数"
+        ),
+        false => String::new(),
     };
     let (names, reasons) = (names(broken), reasons.join("\n"));
-    let message = format!("cannot deploy {names}\n{reasons}{remedy}");
+    let message = say!(
+        "cannot deploy {names}\n{reasons}{remedy}",
+        "无法部署 {names}\n{reasons}{remedy}"
+    );
     Err(CliError::new(first.error.exit, message))
 }
 
@@ -72,8 +102,9 @@ pub(super) fn warn(broken: &[Broken]) {
     }
     if !broken.is_empty() {
         let names = names(broken);
-        print_warning(format_args!(
-            "skipped {names}; versions that were live stay live"
+        print_warning(say!(
+            "skipped {names}; versions that were live stay live",
+            "已跳过 {names}；其线上版本保持不变"
         ));
     }
 }

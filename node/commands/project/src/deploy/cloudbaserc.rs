@@ -10,6 +10,7 @@ use super::placeholders::Placeholders;
 use super::settings::Members;
 use super::triggers::closed_if;
 use yunbase_cli::failure::CliError;
+use yunbase_cli::say;
 
 pub(super) const FILE: &str = "cloudbaserc.json";
 /// Forms of the file that are programs or YAML, and its former name.
@@ -114,18 +115,30 @@ impl Reader<'_> {
         let framework = Members::of(framework, "cloudbaserc.json, `framework`")?;
         framework.report_others(&["name", "plugins"], self.notes);
         for (name, plugin) in framework.object("plugins")? {
-            let place = format!("{FILE}, plugin `{name}`");
+            let place = say!("{FILE}, plugin `{name}`", "{FILE} 的插件 `{name}`");
             let plugin = Members::of(plugin, &place)?;
             let used = plugin.required("use")?;
             // A version may follow the name.
             if !used.starts_with(FUNCTION_PLUGIN) {
                 let remedy = match used.rsplit('-').next() {
-                    Some("database") => "; declare collections in yunbase.json",
-                    Some("website") => "; publish the built site with `yunbase site deploy`",
-                    Some("mp") => "; upload the Mini Program with `yunbase deploy --upload`",
-                    _ => "",
+                    Some("database") => say!(
+                        "; declare collections in yunbase.json",
+                        "；请在 yunbase.json 中声明集合"
+                    ),
+                    Some("website") => say!(
+                        "; publish the built site with `yunbase site deploy`",
+                        "；请用 `yunbase site deploy` 发布构建好的网站"
+                    ),
+                    Some("mp") => say!(
+                        "; upload the Mini Program with `yunbase deploy --upload`",
+                        "；请用 `yunbase deploy --upload` 上传小程序"
+                    ),
+                    _ => String::new(),
                 };
-                let note = format!("{place}: ignoring unsupported plugin {used}{remedy}");
+                let note = say!(
+                    "{place}: ignoring unsupported plugin {used}{remedy}",
+                    "{place}：已忽略不支持的插件 {used}{remedy}"
+                );
                 self.notes.push(note);
                 continue;
             }
@@ -149,7 +162,7 @@ impl Reader<'_> {
             .iter()
             .enumerate()
         {
-            let place = format!("{FILE}, route {}", index + 1);
+            let place = say!("{FILE}, route {}", "{FILE} 的第 {} 条路由", index + 1);
             let route = Members::of(route, &place)?;
             route.report_others(
                 &["path", "target", "enableAuth", "enablePathTransmission"],
@@ -159,8 +172,9 @@ impl Reader<'_> {
                 .placeholders
                 .filled(&route.required("target")?, self.notes)?;
             let Some(function) = target.strip_prefix("function:") else {
-                self.notes.push(format!(
-                    "{place}: ignoring the target `{target}`; publish a site with `yunbase site deploy`, and add a service with `yunbase service set`"
+                self.notes.push(say!(
+                    "{place}: ignoring the target `{target}`; publish a site with `yunbase site deploy`, and add a service with `yunbase service set`",
+                    "{place}：已忽略目标 `{target}`；网站请用 `yunbase site deploy` 发布，服务请用 `yunbase service set` 添加"
                 ));
                 continue;
             };

@@ -19,6 +19,7 @@ use super::without_links;
 use crate::paths::canonical;
 use yunbase_cli::failure::CliError;
 use yunbase_cli::output::print_warning;
+use yunbase_cli::say;
 
 /// Where installed packages go inside a function's own `node_modules`. They find their dependencies there first, so
 /// neither set gets the other's versions.
@@ -91,7 +92,9 @@ pub(super) async fn complete(
     }
     let completed = async {
         let input = NpmInput::of(folder, &included)?;
-        let failed = |error: io::Error| CliError::failed(format!("cannot copy it: {error}"));
+        let failed = |error: io::Error| {
+            CliError::failed(say!("cannot copy it: {error}", "无法复制：{error}"))
+        };
         let installation = installer.installation(name, &input).await?;
         let copy = tempfile::tempdir().map_err(failed)?;
         copy_folder(folder, copy.path(), Some((&ignored, ""))).map_err(failed)?;
@@ -112,16 +115,18 @@ pub(super) async fn complete(
     let has_modules = folder.join(MODULES).is_dir();
     match completed.await {
         Err(error) if lacking.is_empty() => {
-            print_warning(format_args!(
-                "{name}: its node_modules is deployed with native packages for another platform: {error}"
+            print_warning(say!(
+                "{name}: its node_modules is deployed with native packages for another platform: {error}",
+                "{name}：部署的 node_modules 含有其他平台的原生包：{error}"
             ));
             Ok(own())
         }
         // Bundled code does not need every package that it declares. Loading the function will tell.
         Err(error) if has_modules && !ignored.matches(&manifest_path(&lacking[0]), false) => {
             let lacking = lacking.join(", ");
-            print_warning(format_args!(
-                "{name}: its node_modules is deployed without {lacking}: {error}"
+            print_warning(say!(
+                "{name}: its node_modules is deployed without {lacking}: {error}",
+                "{name}：部署的 node_modules 缺少 {lacking}：{error}"
             ));
             Ok(own())
         }
@@ -216,14 +221,16 @@ pub(super) fn copy_folder(
                 filter.map(|(ignored, _)| (ignored, &*path)),
             )?;
         } else if kind.is_symlink() && cfg!(windows) {
-            return Err(io::Error::other(format!(
-                "{path} is a link; delete node_modules, or create it with `npm install --install-links`"
+            return Err(io::Error::other(say!(
+                "{path} is a link; delete node_modules, or create it with `npm install --install-links`",
+                "{path} 是链接；请删除 node_modules，或用 `npm install --install-links` 重新安装"
             )));
         } else if kind.is_symlink() {
             symlink(fs::read_link(&source)?, &target)?;
         } else if !kind.is_file() {
-            return Err(io::Error::other(format!(
-                "{path} is not a file, folder or symbolic link"
+            return Err(io::Error::other(say!(
+                "{path} is not a file, folder or symbolic link",
+                "{path} 不是文件、目录或符号链接"
             )));
         } else if filter.is_some() || fs::hard_link(&source, &target).is_err() {
             fs::copy(&source, &target)?;

@@ -12,6 +12,7 @@ use yunbase_cli::environment::Environment;
 use yunbase_cli::failure::CliError;
 use yunbase_cli::json_file;
 use yunbase_cli::moment::shown;
+use yunbase_cli::say;
 
 const FILE: &str = ".yunbase/deployed.json";
 
@@ -80,7 +81,11 @@ impl Deployed {
         if let Some(folder) = self.file.parent() {
             let made = std::fs::create_dir_all(folder);
             made.map_err(|error| {
-                CliError::failed(format!("cannot create {}: {error}", folder.display()))
+                CliError::failed(say!(
+                    "cannot create {}: {error}",
+                    "无法创建 {}：{error}",
+                    folder.display()
+                ))
             })?;
         }
         json_file::save(&self.file, &self.environments)
@@ -90,11 +95,12 @@ impl Deployed {
 /// Says who has deployed what, and what to do now.
 pub(super) fn conflict(function: &str, live: &FunctionVersion) -> String {
     let by = match live.created_by.as_str() {
-        "" => "another user",
-        by => by,
+        "" => say!("another user", "其他用户"),
+        by => by.to_owned(),
     };
-    format!(
+    say!(
         "`{function}` was deployed by {by} at {} as version {}; merge those changes into your project, then deploy again with --force",
+        "{by} 已于 {} 部署了 `{function}` 的版本 {}；请把这些改动合并到你的项目，再加上 --force 重新部署",
         shown(live.created_at_ms),
         live.number
     )

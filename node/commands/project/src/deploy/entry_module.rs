@@ -14,6 +14,7 @@ use oxc_span::SourceType;
 use yunbase_base::functions::server::BOOTSTRAP;
 use yunbase_base::text::read_file_lossy;
 use yunbase_cli::failure::CliError;
+use yunbase_cli::say;
 
 const ENDINGS: [&str; 3] = [".js", ".cjs", ".mjs"];
 const MAIN: &str = "main";
@@ -35,8 +36,9 @@ pub(super) fn check_encoding(folder: &Path, module: &str) -> Result<(), CliError
         let mut mark = [0; 2];
         let read = File::open(folder.join(name)).and_then(|mut file| file.read_exact(&mut mark));
         if read.is_ok() && matches!(mark, [0xff, 0xfe] | [0xfe, 0xff]) {
-            return Err(CliError::usage(format!(
-                "{name} is encoded in UTF-16; save it as UTF-8"
+            return Err(CliError::usage(say!(
+                "{name} is encoded in UTF-16; save it as UTF-8",
+                "{name} 是 UTF-16 编码；请另存为 UTF-8"
             )));
         }
     }

@@ -7,6 +7,7 @@ use super::project_file::Named;
 use super::settings::{APPLIED, Members, Settings};
 use super::triggers;
 use yunbase_cli::failure::CliError;
+use yunbase_cli::say;
 
 /// The settings of one function.
 #[derive(Debug, Deserialize)]
@@ -27,12 +28,13 @@ impl FunctionEntry {
         members.text("dir")?;
         let listed = members.list("triggers")?.unwrap_or_default();
         for (index, trigger) in listed.iter().enumerate() {
-            let place = format!("{place}, trigger {}", index + 1);
+            let place = say!("{place}, trigger {}", "{place} 的第 {} 个触发器", index + 1);
             let members = Members::of(trigger, &place)?;
             let kind = members.text("type")?.unwrap_or_default();
             let known = triggers::members_of(&kind).ok_or_else(|| {
-                CliError::usage(format!(
-                    "{place}: unknown type `{kind}`; use timer, change or http"
+                CliError::usage(say!(
+                    "{place}: unknown type `{kind}`; use timer, change or http",
+                    "{place}：未知类型 `{kind}`；请使用 timer、change 或 http"
                 ))
             })?;
             members.refuse_others(known)?;

@@ -14,6 +14,7 @@ use yunbase_base::functions::platform::Platform;
 use yunbase_cli::environment::Environment;
 use yunbase_cli::failure::CliError;
 use yunbase_cli::output::print_note;
+use yunbase_cli::say;
 
 /// Installations that are kept for further functions. Each takes about twice its size in temporary files.
 const KEPT_MAX: usize = 4;
@@ -98,7 +99,10 @@ impl<'a> Installer<'a> {
     ) -> Result<Installation, CliError> {
         let platform = self.platform().await?;
         let folder = tempfile::tempdir().map_err(|error| {
-            CliError::failed(format!("cannot create a temporary directory: {error}"))
+            CliError::failed(say!(
+                "cannot create a temporary directory: {error}",
+                "无法创建临时目录：{error}"
+            ))
         })?;
         let (into, cache, npm) = (folder.path().join(MODULES), &self.cache, self.npm);
         if let Err(error) = provide(function, input, &platform, &into, cache, npm).await {
@@ -106,8 +110,9 @@ impl<'a> Installer<'a> {
             let Some(input) = input.with_own_registries() else {
                 return Err(error);
             };
-            print_note(format_args!(
-                "{function}: trying the registries that its lock file names"
+            print_note(say!(
+                "{function}: trying the registries that its lock file names",
+                "{function}：正在尝试锁文件中的 npm 源"
             ));
             let provided = provide(function, &input, &platform, &into, cache, npm).await;
             provided.map_err(|_| error)?;

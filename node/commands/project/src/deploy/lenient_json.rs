@@ -8,6 +8,8 @@ use serde_json::Value;
 use yunbase_base::lenient_json::{parse, strict};
 
 use yunbase_cli::failure::CliError;
+use yunbase_cli::language::translated;
+use yunbase_cli::say;
 
 /// Reads a file; `None` when there is none.
 pub(super) fn read(path: &Path) -> Result<Option<Value>, CliError> {
@@ -22,7 +24,11 @@ pub(super) fn parse_as<T: DeserializeOwned>(path: &Path, text: &str) -> Result<T
     let read = serde_path_to_error::deserialize(&mut serde_json::Deserializer::from_slice(&json));
     read.map_err(|error| {
         let (file, member) = (path.display(), error.path());
-        CliError::usage(format!("{file}, `{member}`: {}", error.inner()))
+        CliError::usage(say!(
+            "{file}, `{member}`: {}",
+            "{file} 的 `{member}`：{}",
+            translated(error.inner())
+        ))
     })
 }
 
@@ -32,12 +38,21 @@ pub(super) fn text(path: &Path) -> Result<Option<String>, CliError> {
         Ok(text) => Ok(Some(text)),
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
         Err(error) => {
-            let message = format!("cannot read {}: {error}", path.display());
+            let message = say!(
+                "cannot read {}: {error}",
+                "无法读取 {}：{error}",
+                path.display()
+            );
             Err(CliError::failed(message))
         }
     }
 }
 
 fn not_json(path: &Path, error: &serde_json::Error) -> CliError {
-    CliError::usage(format!("{} is not valid JSON: {error}", path.display()))
+    CliError::usage(say!(
+        "{} is not valid JSON: {}",
+        "{} 不是有效的 JSON：{}",
+        path.display(),
+        translated(error)
+    ))
 }

@@ -9,7 +9,9 @@ use std::time::Duration;
 use super::npm_input::NpmInput;
 use yunbase_base::functions::platform::{LOCAL_SYSTEM, Platform};
 use yunbase_cli::failure::CliError;
+use yunbase_cli::language::Text;
 use yunbase_cli::output::print_note;
+use yunbase_cli::say;
 use yunbase_functions::package::local_processor;
 
 /// Longest that npm may take: a slow line and many packages.
@@ -83,22 +85,34 @@ fn environment() -> impl Iterator<Item = (OsString, OsString)> {
 }
 
 /// Error codes of npm, and what to do about them.
-const REMEDIES: [(&str, &str); 4] = [
+static REMEDIES: [(&str, Text); 4] = [
     (
         "Cannot read propert",
-        "npm 6 fails like this on newer lock files; install npm 9 or later",
+        Text::fixed(
+            "npm 6 fails like this on newer lock files; install npm 9 or later",
+            "npm 6 无法读取较新的锁文件；请安装 npm 9 或更高版本",
+        ),
     ),
     (
         "code E404",
-        "correct the dependency in package.json, or name the registry that has it in .npmrc",
+        Text::fixed(
+            "correct the dependency in package.json, or name the registry that has it in .npmrc",
+            "请修正 package.json 中的依赖，或在 .npmrc 中指定提供它的 npm 源",
+        ),
     ),
     (
         "code ETARGET",
-        "the registry does not have that version; correct it in package.json, or delete package-lock.json",
+        Text::fixed(
+            "the registry does not have that version; correct it in package.json, or delete package-lock.json",
+            "npm 源中没有该版本；请在 package.json 中修正，或删除 package-lock.json",
+        ),
     ),
     (
         "code EINTEGRITY",
-        "the registry's package differs from the one in package-lock.json; if you trust the registry, delete that file",
+        Text::fixed(
+            "the registry's package differs from the one in package-lock.json; if you trust the registry, delete that file",
+            "npm 源中的包与 package-lock.json 记录的不同；如果信任该源，请删除这个文件",
+        ),
     ),
 ];
 
@@ -124,7 +138,12 @@ pub(super) async fn install(
         let written = input
             .write(folder, is_exact)
             .and_then(|()| std::fs::write(folder.join(VERSION_FILE), VERSION_SCRIPT));
-        written.map_err(|error| CliError::failed(format!("cannot prepare npm: {error}")))?;
+        written.map_err(|error| {
+            CliError::failed(say!(
+                "cannot prepare npm: {error}",
+                "无法为 npm 准备文件：{error}"
+            ))
+        })?;
         let verb = if is_exact { "ci" } else { "install" };
         // Otherwise npm looks in the folders above for a project that this one may belong to. On Windows, it takes `--prefix`
         // without package names for a global installation, and links the folder into itself.
@@ -152,7 +171,10 @@ pub(super) async fn install(
             .output();
         let ended = tokio::time::timeout(timeout, running).await.map_err(|_| {
             let seconds = timeout.as_secs();
-            CliError::failed(format!("`npm {verb}` timed out after {seconds} s"))
+            CliError::failed(say!(
+                "`npm {verb}` timed out after {seconds} s",
+                "`npm {verb}` 在 {seconds} 秒后超时"
+            ))
         })?;
         let output = ended.map_err(|error| not_started(&error))?;
         if output.status.success() {
@@ -167,25 +189,31 @@ pub(super) async fn install(
         // `npm ci` also resolves devDependencies, which are of no use to a function and may be gone from the registry.
         let is_stale = ["code EUSAGE", "in sync", "code E404", "code ETARGET"];
         if is_exact && is_stale.iter().any(|sign| said.contains(sign)) {
-            eprintln!(
-                "note: {function}: `npm ci` cannot use the lock file, so `npm install` is used; run it there to update the file"
-            );
+            print_note(say!(
+                "{function}: `npm ci` cannot use the lock file, so `npm install` is used; run it there to update the file",
+                "{function}：`npm ci` 无法使用锁文件，改用 `npm install`；在该目录运行它即可更新锁文件"
+            ));
             is_exact = false;
         } else if !ignores_peers && said.contains("code ERESOLVE") {
-            print_note(format_args!(
-                "{function}: ignoring peer dependencies, because they conflict"
+            print_note(say!(
+                "{function}: ignoring peer dependencies, because they conflict",
+                "{function}：peer 依赖相互冲突，已忽略"
             ));
             ignores_peers = true;
         } else {
             let remedy = REMEDIES.iter().find(|(code, _)| said.contains(code));
-            let remedy = remedy.map_or(
-                "check package.json and your npm registry, or include node_modules with the function",
-                |(_, remedy)| remedy,
+            let remedy = remedy.map_or_else(
+                || say!(
+                    "check package.json and your npm registry, or include node_modules with the function",
+                    "请检查 package.json 和 npm 源，或让云函数自带 node_modules"
+                ),
+                |(_, remedy)| remedy.localized().to_owned(),
             );
             let lines = said.lines().filter(|line| !line.starts_with("npm warn"));
             let said = lines.collect::<Vec<_>>().join("\n");
-            return Err(CliError::failed(format!(
+            return Err(CliError::failed(say!(
                 "`npm {verb}` failed:\n{}\nhint: {remedy}",
+                "`npm {verb}` 失败：\n{}\n建议：{remedy}",
                 said.trim_end()
             )));
         }
@@ -227,8 +255,11 @@ pub(super) async fn can_install_for(platform: &Platform, npm: &str) -> bool {
 
 fn not_started(error: &io::Error) -> CliError {
     CliError::failed(match error.kind() {
-        ErrorKind::NotFound => "it has dependencies, but npm is not installed; install Node.js, or include node_modules with the function".to_owned(),
-        _ => format!("cannot start npm: {error}"),
+        ErrorKind::NotFound => say!(
+            "it has dependencies, but npm is not installed; install Node.js, or include node_modules with the function",
+            "该云函数有依赖，但本机没有安装 npm；请安装 Node.js，或让云函数自带 node_modules"
+        ),
+        _ => say!("cannot start npm: {error}", "无法启动 npm：{error}"),
     })
 }
 

@@ -17,6 +17,7 @@ use yunbase_functions::package::needed_dependencies;
 use super::{lenient_json, npmrc};
 use crate::paths::canonical;
 use yunbase_cli::failure::CliError;
+use yunbase_cli::say;
 
 const MANIFEST: &str = "package.json";
 /// npm 12 reads no other lock file.
@@ -89,7 +90,11 @@ impl NpmInput {
     /// Reads and checks it for the function in `folder`, which already has the dependencies `included`.
     pub(super) fn of(folder: &Path, included: &[String]) -> Result<Self, CliError> {
         let root = canonical(folder).map_err(|error| {
-            CliError::failed(format!("cannot read {}: {error}", folder.display()))
+            CliError::failed(say!(
+                "cannot read {}: {error}",
+                "无法读取 {}：{error}",
+                folder.display()
+            ))
         })?;
         let mut input = Self::default();
         for name in LOCK_FILES {
@@ -127,8 +132,9 @@ impl NpmInput {
             if input.files.contains_key(&file) {
                 continue;
             }
-            let mut manifest = parsed(&root, &file)?
-                .ok_or_else(|| CliError::usage(format!("the function has no {file}")))?;
+            let mut manifest = parsed(&root, &file)?.ok_or_else(|| {
+                CliError::usage(say!("the function has no {file}", "该云函数没有 {file}"))
+            })?;
             if package.is_empty() {
                 forget_identity(&mut manifest);
                 input.wanted = keep_wanted(&mut manifest, included, input.is_locked);
@@ -138,7 +144,10 @@ impl NpmInput {
                     Some(found) if found.is_dir() => packages.push(path),
                     // Another file could take the place of one that was checked.
                     Some(_) if !is_packed(&path) => {
-                        let message = format!("{file} references `{path}`, which is not a package");
+                        let message = say!(
+                            "{file} references `{path}`, which is not a package",
+                            "{file} 引用的 `{path}` 不是 npm 包"
+                        );
                         return Err(CliError::usage(message));
                     }
                     Some(found) => {
@@ -147,8 +156,10 @@ impl NpmInput {
                         input.files.insert(path, packed);
                     }
                     None => {
-                        let message =
-                            format!("{file} references `{path}`, which is not in the function");
+                        let message = say!(
+                            "{file} references `{path}`, which is not in the function",
+                            "{file} 引用的 `{path}` 不在云函数目录中"
+                        );
                         return Err(CliError::usage(message));
                     }
                 }
@@ -199,7 +210,11 @@ impl NpmInput {
 }
 
 fn unreadable(path: &Path, error: &io::Error) -> CliError {
-    CliError::failed(format!("cannot read {}: {error}", path.display()))
+    CliError::failed(say!(
+        "cannot read {}: {error}",
+        "无法读取 {}：{error}",
+        path.display()
+    ))
 }
 
 fn text(value: &Value) -> Vec<u8> {
@@ -210,8 +225,9 @@ fn text(value: &Value) -> Vec<u8> {
 fn inside(root: &Path, path: &str) -> Result<Option<PathBuf>, CliError> {
     match canonical(root.join(path)) {
         Ok(found) if found.starts_with(root) => Ok(Some(found)),
-        Ok(_) => Err(CliError::usage(format!(
-            "`{path}` is a link that points outside the function directory; npm is not allowed to follow it"
+        Ok(_) => Err(CliError::usage(say!(
+            "`{path}` is a link that points outside the function directory; npm is not allowed to follow it",
+            "`{path}` 是指向云函数目录之外的链接，不允许 npm 访问"
         ))),
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
         Err(error) => Err(unreadable(&root.join(path), &error)),
@@ -301,7 +317,10 @@ fn own_paths(file: &str, package: &str, manifest: &Value) -> Result<Vec<String>,
         return Err(refused(
             file,
             "workspaces",
-            "npm would search for additional packages",
+            &say!(
+                "npm would search for additional packages",
+                "npm 会查找其他包"
+            ),
         ));
     }
     let mut paths = Vec::new();
@@ -370,20 +389,28 @@ fn check_lock(file: &str, lock: &Value) -> Result<(), CliError> {
 }
 
 fn refused(file: &str, name: &str, why: &str) -> CliError {
-    CliError::usage(format!(
-        "`{name}` in {file}: {why}, which is not allowed during a deploy; install it manually so that the function includes its node_modules"
+    CliError::usage(say!(
+        "`{name}` in {file}: {why}, which is not allowed during a deploy; install it manually so that the function includes its node_modules",
+        "{file} 中的 `{name}`：{why}，部署时不允许这样做；请手动安装，让云函数自带 node_modules"
     ))
 }
 
 fn runs_git(file: &str, name: &str) -> CliError {
-    refused(file, name, "npm would run git to fetch it")
+    refused(
+        file,
+        name,
+        &say!("npm would run git to fetch it", "npm 会运行 git 来获取它"),
+    )
 }
 
 fn leaves(file: &str, name: &str) -> CliError {
     refused(
         file,
         name,
-        "npm would read it from outside the function directory",
+        &say!(
+            "npm would read it from outside the function directory",
+            "npm 会从云函数目录之外读取它"
+        ),
     )
 }
 

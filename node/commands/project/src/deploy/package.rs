@@ -17,6 +17,7 @@ use super::dependencies::Source;
 use super::project::LocalFunction;
 use super::{entry_module, lenient_json};
 use yunbase_cli::failure::CliError;
+use yunbase_cli::{say, sayln};
 
 /// Where packages wait for their deploy. The cluster removes them when that has succeeded.
 const WAITING: &str = ".yunbase/packages";
@@ -47,7 +48,9 @@ pub(super) struct Sent {
 impl Package {
     /// Packs what `source` holds, and the settings `overrides` as the file that nodes read them from.
     pub(super) async fn of(source: Source, overrides: Option<Value>) -> Result<Self, CliError> {
-        let failed = |error: String| CliError::failed(format!("cannot package it: {error}"));
+        let failed = |error: String| {
+            CliError::failed(say!("cannot package it: {error}", "无法打包：{error}"))
+        };
         let packing = tokio::task::spawn_blocking(move || packed(&source, overrides.as_ref()));
         packing
             .await
@@ -63,13 +66,16 @@ impl Package {
             bytes,
         } = &self.summary;
         let path = format!("{WAITING}/{function}/{digest}.tar");
-        let (content, archive_bytes) = self
-            .open()
-            .await
-            .map_err(|error| CliError::failed(format!("cannot reread the package: {error}")))?;
+        let (content, archive_bytes) = self.open().await.map_err(|error| {
+            CliError::failed(say!(
+                "cannot reread the package: {error}",
+                "无法重新读取代码包：{error}"
+            ))
+        })?;
         let stored = storage.put_file(path.as_str(), content).await?;
-        eprintln!(
+        sayln!(
             "{function}: {files} files with {bytes} bytes; uploaded {} of the archive's {archive_bytes} bytes",
+            "{function}：{files} 个文件，共 {bytes} 字节；代码包 {archive_bytes} 字节，实际上传 {} 字节",
             stored.sent_bytes
         );
         Ok(Sent {

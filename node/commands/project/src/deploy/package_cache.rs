@@ -10,7 +10,8 @@ use super::npm::{NPM_TIMEOUT, Resolved, can_install_for, install};
 use super::npm_input::NpmInput;
 use yunbase_base::functions::platform::Platform;
 use yunbase_cli::failure::CliError;
-use yunbase_cli::output::print_warning;
+use yunbase_cli::output::{print_note, print_warning};
+use yunbase_cli::{say, sayln};
 
 pub(super) const MODULES: &str = "node_modules";
 /// How long the versions chosen for ranges are reused: the deploys of a working day get the same ones.
@@ -40,7 +41,12 @@ pub(super) async fn provide(
     cache: &Path,
     npm: &str,
 ) -> Result<(), CliError> {
-    let failed = |error: io::Error| CliError::failed(format!("cannot copy its packages: {error}"));
+    let failed = |error: io::Error| {
+        CliError::failed(say!(
+            "cannot copy its packages: {error}",
+            "无法复制依赖：{error}"
+        ))
+    };
     let copy = |from: &Path| copy_folder(from, into, None).map_err(failed);
     let locked = cache.join(format!("{}-{platform}", input.fingerprint()));
     let ranges = locked.with_added_extension("ranges");
@@ -50,20 +56,26 @@ pub(super) async fn provide(
     if age(&ranges).is_some_and(|age| age < RANGES_AGE_MAX) {
         return copy(&ranges);
     }
-    eprintln!("{function}: installing {}", input.wanted.join(", "));
+    sayln!(
+        "{function}: installing {}",
+        "{function}：正在安装 {}",
+        input.wanted.join(", ")
+    );
     if !input.dropped.is_empty() {
-        eprintln!(
-            "note: {function}/.npmrc: ignoring {}; put settings that you trust in your own ~/.npmrc",
+        print_note(say!(
+            "{function}/.npmrc: ignoring {}; put settings that you trust in your own ~/.npmrc",
+            "{function}/.npmrc：已忽略 {}；请把可信的设置写入你自己的 ~/.npmrc",
             input.dropped.join(", ")
-        );
+        ));
     }
     let work = tempfile::tempdir().map_err(failed)?;
     let kept = match install(function, input, platform, work.path(), npm, NPM_TIMEOUT).await {
         Ok(Resolved::ByLockFile) => locked,
         Ok(Resolved::ByRanges) => ranges,
         Err(error) if ranges.is_dir() => {
-            print_warning(format_args!(
-                "{function}: using the packages of an earlier deploy: {error}"
+            print_warning(say!(
+                "{function}: using the packages of an earlier deploy: {error}",
+                "{function}：沿用之前部署时的依赖：{error}"
             ));
             return copy(&ranges);
         }
@@ -71,8 +83,9 @@ pub(super) async fn provide(
     };
     let has_own = |package: &&String| work.path().join(package).join(MODULES).is_dir();
     if let Some(package) = input.own_packages.iter().find(has_own) {
-        return Err(CliError::usage(format!(
-            "package `{package}` requires different dependency versions than the function; run `npm install` there manually"
+        return Err(CliError::usage(say!(
+            "package `{package}` requires different dependency versions than the function; run `npm install` there manually",
+            "包 `{package}` 需要的依赖版本与云函数不同；请在该目录手动运行 `npm install`"
         )));
     }
     let installed = work.path().join(MODULES);
@@ -82,14 +95,17 @@ pub(super) async fn provide(
         super::without_links::record_links(work.path()).map_err(failed)?;
     }
     if !can_install_for(platform, npm).await {
-        print_warning(format_args!(
+        print_warning(say!(
             "{function}: this npm cannot install for {}-{}, so native packages will not load; upgrade to npm 11",
-            platform.system, platform.processor
+            "{function}：当前的 npm 不能为 {}-{} 安装依赖，原生包将无法加载；请升级到 npm 11",
+            platform.system,
+            platform.processor
         ));
     } else if let Err(error) = keep(&installed, cache, &kept) {
         let kept = kept.display();
-        print_warning(format_args!(
-            "cannot cache the installed packages in {kept}: {error}"
+        print_warning(say!(
+            "cannot cache the installed packages in {kept}: {error}",
+            "无法把已安装的依赖缓存到 {kept}：{error}"
         ));
     }
     copy(&installed)

@@ -7,7 +7,9 @@ use std::path::Path;
 use rand::distr::{Alphanumeric, SampleString as _};
 use serde_json::Value;
 
+use super::dotenv::{self, Variable};
 use yunbase_cli::failure::CliError;
+use yunbase_cli::say;
 
 /// Length of `{{util.uid}}`, as in the vendor's CLI.
 const UID_CHARACTERS: usize = 24;
@@ -15,7 +17,7 @@ const UID_CHARACTERS: usize = 24;
 /// What placeholders stand for. Variables come from this process, then `.env.local`, then `.env`.
 #[derive(Default)]
 pub(super) struct Placeholders {
-    variables: HashMap<String, String>,
+    variables: HashMap<String, Variable>,
     env: String,
     uid: String,
 }
@@ -23,14 +25,18 @@ pub(super) struct Placeholders {
 impl Placeholders {
     /// Those of the project in `folder`, deployed to the environment `env`.
     pub(super) fn of(folder: &Path, env: &str) -> Result<Self, CliError> {
-        let mut variables = HashMap::from([("ENV_ID".to_owned(), env.to_owned())]);
+        let mut variables = HashMap::from([("ENV_ID".to_owned(), Variable::new(env))]);
         let files = [".env", ".env.local"].map(|name| folder.join(name));
         for file in files.iter().filter(|file| file.is_file()) {
             let text = yunbase_base::text::read_file_lossy(file).map_err(|error| {
-                CliError::failed(format!("cannot read {}: {error}", file.display()))
+                CliError::failed(say!(
+                    "cannot read {}: {error}",
+                    "无法读取 {}：{error}",
+                    file.display()
+                ))
             })?;
             // Comments may be in another encoding; values are checked when they are used.
-            variables.extend(pairs(&text));
+            variables.extend(dotenv::parse(&text));
         }
         Ok(Self {
             variables,
@@ -64,13 +70,14 @@ impl Placeholders {
             out.push_str(before);
             rest = after;
             match (name.trim(), name.trim().strip_prefix("env.")) {
-                (_, Some(name)) => out.push_str(&self.value(name)?),
+                (_, Some(name)) => out.push_str(&self.value(name, notes)?),
                 ("tcb.envId", _) => out.push_str(&self.env),
                 ("util.uid", _) => out.push_str(&self.uid),
                 _ => {
                     let unknown = format!("{{{{{name}}}}}");
-                    notes.push(format!(
-                        "cloudbaserc.json: unknown placeholder {unknown} stays as text"
+                    notes.push(say!(
+                        "cloudbaserc.json: unknown placeholder {unknown} stays as text",
+                        "cloudbaserc.json：未知的占位符 {unknown} 按原文保留"
                     ));
                     out.push_str(&unknown);
                 }
@@ -80,38 +87,26 @@ impl Placeholders {
         Ok(out)
     }
 
-    fn value(&self, name: &str) -> Result<String, CliError> {
-        let value = std::env::var(name).ok();
-        match value.or_else(|| self.variables.get(name).cloned()) {
+    fn value(&self, name: &str, notes: &mut Vec<String>) -> Result<String, CliError> {
+        let value = std::env::var(name).ok().or_else(|| {
+            let variable = self.variables.get(name)?;
+            notes.extend(variable.doubt.map(|doubt| doubt.note(name)));
+            Some(variable.value.clone())
+        });
+        match value {
             Some(value) if value.contains(char::REPLACEMENT_CHARACTER) => {
-                Err(CliError::usage(format!(
-                    "the value of variable `{name}` is not UTF-8; save .env and .env.local as UTF-8"
+                Err(CliError::usage(say!(
+                    "the value of variable `{name}` is not UTF-8; save .env and .env.local as UTF-8",
+                    "变量 `{name}` 的值不是 UTF-8 编码；请把 .env 和 .env.local 另存为 UTF-8"
                 )))
             }
             Some(value) => Ok(value),
-            None => Err(CliError::usage(format!(
-                "cloudbaserc.json requires variable `{name}`; set it in the environment, or in .env or .env.local next to that file"
+            None => Err(CliError::usage(say!(
+                "cloudbaserc.json requires variable `{name}`; set it in the environment, or in .env or .env.local next to that file",
+                "cloudbaserc.json 需要变量 `{name}`；请设置该环境变量，或把它写入同一目录的 .env 或 .env.local"
             ))),
         }
     }
-}
-
-/// Lines of the form `NAME=value`, also with `export` in front and with quotes.
-fn pairs(text: &str) -> HashMap<String, String> {
-    let pair = |line: &str| {
-        let line = line.trim();
-        let (name, value) = line
-            .strip_prefix("export ")
-            .unwrap_or(line)
-            .split_once('=')?;
-        let value = value.trim();
-        let quoted = |quote| value.strip_prefix(quote)?.strip_suffix(quote);
-        // Private keys are written on one line this way.
-        let escaped = quoted('"').map(|value| value.replace("\\n", "\n"));
-        let value = escaped.unwrap_or_else(|| quoted('\'').unwrap_or(value).to_owned());
-        (!name.starts_with('#')).then(|| (name.trim().to_owned(), value))
-    };
-    text.lines().filter_map(pair).collect()
 }
 
 #[cfg(test)]
@@ -123,7 +118,7 @@ mod tests {
     #[test]
     fn placeholders_are_filled_and_missing_ones_are_named() {
         let folder = tempfile::tempdir().unwrap();
-        let text = "# X=no\nexport YB_T_KEY = 'a b'\nYB_T_TIME=6\n";
+        let text = "# X=no\nexport YB_T_KEY = 'a b'\nYB_T_TIME=6\nYB_T_CUT='hunter2\n";
         std::fs::write(folder.path().join(".env"), text).unwrap();
         let local = "\u{feff}YB_T_TIME=\"7\\n\"";
         std::fs::write(folder.path().join(".env.local"), local).unwrap();
@@ -140,5 +135,7 @@ mod tests {
             .filled("{{env.YB_T_ABSENT}}", &mut notes)
             .unwrap_err();
         assert!(error.message.contains("`YB_T_ABSENT`"));
+        placeholders.filled("{{env.YB_T_CUT}}", &mut notes).unwrap();
+        assert!(notes[1].contains("`YB_T_CUT`") && !notes[1].contains("hunter2"));
     }
 }

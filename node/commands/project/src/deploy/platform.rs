@@ -8,6 +8,7 @@ use yunbase_cli::environment::Environment;
 use yunbase_cli::failure::CliError;
 use yunbase_cli::function_headers;
 use yunbase_cli::output::print_note;
+use yunbase_cli::say;
 use yunbase_functions::package::{PROCESSOR_HEADER, local_processor};
 
 use super::lenient_json;
@@ -35,8 +36,9 @@ async fn choose(reported: Option<String>, npm: &str) -> String {
     }
     let configured = configured_processor(npm).await.filter(|name| is_name(name));
     let processor = configured.unwrap_or_else(|| local_processor().to_owned());
-    print_note(format_args!(
-        "the cluster does not report its processor, so dependencies are installed for {processor}; if the nodes have another, upgrade them or set `cpu` in ~/.npmrc"
+    print_note(say!(
+        "the cluster does not report its processor, so dependencies are installed for {processor}; if the nodes have another, upgrade them or set `cpu` in ~/.npmrc",
+        "集群没有报告处理器架构，因此按 {processor} 安装依赖；如果节点不是这种架构，请升级节点，或在 ~/.npmrc 中设置 `cpu`"
     ));
     processor
 }

@@ -15,6 +15,7 @@ use crate::paths::canonical;
 use yunbase_cli::exit::Exit;
 use yunbase_cli::failure::CliError;
 use yunbase_cli::output::shell;
+use yunbase_cli::say;
 
 pub(super) const WECHAT_FILE: &str = "project.config.json";
 /// Where functions are when the project's files do not say it.
@@ -88,9 +89,10 @@ impl Project {
         env: &str,
     ) -> Result<Self, CliError> {
         if name.is_some() && paths.len() > 1 {
-            return Err(CliError::usage(
+            return Err(CliError::usage(say!(
                 "--name can only be used with a single function",
-            ));
+                "--name 只能用于单个云函数"
+            )));
         }
         name.map_or(Ok(()), check_name)?;
         let mut root: Option<PathBuf> = None;
@@ -99,7 +101,11 @@ impl Project {
             let is_zip = is_zip(path);
             let found = match is_zip {
                 true => canonical(path).map_err(|error| {
-                    CliError::failed(format!("cannot read {}: {error}", path.display()))
+                    CliError::failed(say!(
+                        "cannot read {}: {error}",
+                        "无法读取 {}：{error}",
+                        path.display()
+                    ))
                 })?,
                 false => existing(path)?,
             };
@@ -109,9 +115,10 @@ impl Project {
                     .as_ref()
                     .is_some_and(|root| above.as_ref() != Some(root))
             {
-                return Err(CliError::usage(
+                return Err(CliError::usage(say!(
                     "functions deployed together must have the same parent directory",
-                ));
+                    "一起部署的云函数必须位于同一个目录下"
+                )));
             }
             root = above;
             // A folder may be given as `.`, but a zip file has the name that it is given by.
@@ -124,13 +131,17 @@ impl Project {
             };
             let name = name.map(str::to_owned).or(own).unwrap_or_default();
             if places.iter().any(|(other, _)| *other == name) {
-                return Err(CliError::usage(format!("duplicate function name `{name}`")));
+                return Err(CliError::usage(say!(
+                    "duplicate function name `{name}`",
+                    "云函数名称 `{name}` 重复"
+                )));
             }
             let folder = match is_zip {
                 true => {
                     check_name(&name).map_err(|error| {
-                        CliError::usage(format!(
+                        CliError::usage(say!(
                             "{}: {error}; specify a name with --name",
+                            "{}：{error}；请用 --name 指定名称",
                             path.display()
                         ))
                     })?;
@@ -142,7 +153,9 @@ impl Project {
             };
             places.push((name, folder));
         }
-        let root = root.ok_or_else(|| CliError::usage("specify a function directory"))?;
+        let root = root.ok_or_else(|| {
+            CliError::usage(say!("specify a function directory", "请指定云函数目录"))
+        })?;
         let mut files = Files::around(&root, env)?.unwrap_or_else(|| Files::none(&root));
         // A zip file or a build may lie elsewhere in the project.
         if let (None, Some(above)) = (&files.file, project_above(&root)) {
@@ -161,8 +174,9 @@ impl Project {
 
     fn require_content(self) -> Result<Self, CliError> {
         if self.functions.is_empty() && self.broken.is_empty() && self.file.is_none() {
-            let message = format!(
+            let message = say!(
                 "no functions found in {}; create one with `yunbase fn new hello --dir {}`",
+                "{} 中没有云函数；可用 `yunbase fn new hello --dir {}` 创建",
                 self.root.display(),
                 shell::word(&self.root)
             );
@@ -174,7 +188,11 @@ impl Project {
     /// Only the functions of these names; the whole project when there are none.
     pub(crate) fn only(mut self, names: &[String]) -> Result<Self, CliError> {
         if let Some(missing) = names.iter().find(|name| !self.has(name)) {
-            let message = format!("function `{missing}` not found in {}", self.root.display());
+            let message = say!(
+                "function `{missing}` not found in {}",
+                "{} 中没有云函数 `{missing}`",
+                self.root.display()
+            );
             return Err(CliError::new(Exit::NotFound, message));
         }
         if names.is_empty() {
@@ -204,7 +222,11 @@ fn existing(folder: &Path) -> Result<PathBuf, CliError> {
     found.ok_or_else(|| {
         CliError::new(
             Exit::NotFound,
-            format!("directory {} does not exist", folder.display()),
+            say!(
+                "directory {} does not exist",
+                "目录 {} 不存在",
+                folder.display()
+            ),
         )
     })
 }

@@ -21,6 +21,8 @@ use super::function_entries::FunctionEntry;
 use super::lenient_json;
 use super::zipped;
 use yunbase_cli::failure::CliError;
+use yunbase_cli::language::translated;
+use yunbase_cli::say;
 use yunbase_cli::{ejson, rules};
 
 pub(crate) const PROJECT_FILE: &str = "yunbase.json";
@@ -80,14 +82,18 @@ impl TryFrom<Value> for Access {
             _ if rules.is_object() => {
                 let text = rules.to_string();
                 if text.len() > ACCESS_BYTES_MAX {
-                    let message = format!("the rules exceed {ACCESS_BYTES_MAX} bytes");
+                    let message = say!(
+                        "the rules exceed {ACCESS_BYTES_MAX} bytes",
+                        "安全规则超过了 {ACCESS_BYTES_MAX} 字节"
+                    );
                     return Err(CliError::usage(message));
                 }
                 doc! { "mode": "CUSTOM", "rule": ejson::parse_document("the rule", &text)? }
             }
             _ => {
-                return Err(CliError::usage(format!(
-                    "expected READONLY, PRIVATE, ADMINWRITE, ADMINONLY or an object of custom rules, found {rules}"
+                return Err(CliError::usage(say!(
+                    "expected READONLY, PRIVATE, ADMINWRITE, ADMINONLY or an object of custom rules, found {rules}",
+                    "应为 READONLY、PRIVATE、ADMINWRITE、ADMINONLY 或自定义规则对象，而不是 {rules}"
                 )));
             }
         };
@@ -115,21 +121,27 @@ impl DeclaredIndex {
         for (path, direction) in &self.keys.0 {
             let is_invalid = |part: &str| part.is_empty() || part.starts_with('$');
             if path.split('.').any(is_invalid) || path.len() > INDEX_PATH_BYTES_MAX {
-                return Err(format!("`keys` has the invalid field path {path:?}"));
+                return Err(say!(
+                    "`keys` has the invalid field path {path:?}",
+                    "`keys` 中的字段路径 {path:?} 无效"
+                ));
             }
             if is_text {
                 if direction != "text" || self.unique {
-                    return Err("a text index has only \"text\" keys, and cannot be unique".into());
+                    return Err(say!(
+                        "a text index has only \"text\" keys, and cannot be unique",
+                        "全文索引只能有 \"text\" 键，且不能是唯一索引"
+                    ));
                 }
                 index.get_or_insert_with(|| Index::text(self.keys.0.iter().map(|(path, _)| path)));
                 continue;
             }
             let is_geo = direction == "2dsphere";
             if is_geo && (has_geo || self.unique || path == "_id") {
-                return Err(
-                    "a 2dsphere index has one such key other than `_id`, and cannot be unique"
-                        .into(),
-                );
+                return Err(say!(
+                    "a 2dsphere index has one such key other than `_id`, and cannot be unique",
+                    "2dsphere 索引只能有一个此类键（`_id` 除外），且不能是唯一索引"
+                ));
             }
             has_geo |= is_geo;
             index = Some(match (index, direction.as_i64()) {
@@ -140,15 +152,21 @@ impl DeclaredIndex {
                 (Some(index), Some(-1)) => index.then_descending(path),
                 (Some(index), _) if is_geo => index.then_geo(path),
                 _ => {
-                    return Err(format!(
-                        "`keys.{path}` is {direction}; use 1, -1, \"2dsphere\" or \"text\""
+                    return Err(say!(
+                        "`keys.{path}` is {direction}; use 1, -1, \"2dsphere\" or \"text\"",
+                        "`keys.{path}` 的值是 {direction}；请使用 1、-1、\"2dsphere\" 或 \"text\""
                     ));
                 }
             });
         }
         let mut index = index
             .filter(|_| self.keys.0.len() <= INDEX_FIELDS_MAX)
-            .ok_or_else(|| format!("`keys` must have 1 to {INDEX_FIELDS_MAX} fields"))?;
+            .ok_or_else(|| {
+                say!(
+                    "`keys` must have 1 to {INDEX_FIELDS_MAX} fields",
+                    "`keys` 必须有 1 到 {INDEX_FIELDS_MAX} 个字段"
+                )
+            })?;
         if let Some(name) = &self.name {
             index = index.named(name);
         }
@@ -194,16 +212,21 @@ impl ProjectFile {
             let member = format!("collections.{name}");
             check_name(name).map_err(|why| file.invalid(&member, &why))?;
             if is_system(name) {
-                let why =
-                    "the name is reserved for the system; declare the rules for files in `files`";
-                return Err(file.invalid(&member, why));
+                let why = say!(
+                    "the name is reserved for the system; declare the rules for files in `files`",
+                    "该名称由系统保留；文件的安全规则请在 `files` 中声明"
+                );
+                return Err(file.invalid(&member, &why));
             }
             let mut names = Vec::new();
             for (at, index) in collection.indexes.iter().enumerate() {
                 let invalid = |why: &str| file.invalid(&format!("{member}.indexes[{at}]"), why);
                 let name = index.index().map_err(|why| invalid(&why))?.name();
                 if names.contains(&name) {
-                    return Err(invalid(&format!("duplicate index name `{name}`")));
+                    return Err(invalid(&say!(
+                        "duplicate index name `{name}`",
+                        "索引名称 `{name}` 重复"
+                    )));
                 }
                 names.push(name);
             }
@@ -238,7 +261,12 @@ impl ProjectFile {
 
     /// The error for one member of the file.
     pub(super) fn invalid(&self, member: &str, why: &str) -> CliError {
-        CliError::usage(format!("{}, `{member}`: {why}", self.path.display()))
+        let why = translated(&why);
+        CliError::usage(say!(
+            "{}, `{member}`: {why}",
+            "{} 的 `{member}`：{why}",
+            self.path.display()
+        ))
     }
 }
 
@@ -248,8 +276,9 @@ fn check_name(name: &str) -> Result<(), String> {
     {
         return Ok(());
     }
-    Err(format!(
-        "invalid name {name:?}: use 1 to {NAME_BYTES_MAX} bytes, not beginning with `$`"
+    Err(say!(
+        "invalid name {name:?}: use 1 to {NAME_BYTES_MAX} bytes, not beginning with `$`",
+        "名称 {name:?} 无效：长度应为 1 到 {NAME_BYTES_MAX} 字节，且不以 `$` 开头"
     ))
 }
 
@@ -278,7 +307,10 @@ impl<'de, T: Deserialize<'de>> Deserialize<'de> for Named<T> {
                 let mut members: Vec<(String, T)> = Vec::new();
                 while let Some((name, value)) = map.next_entry()? {
                     if members.iter().any(|(other, _)| *other == name) {
-                        return Err(de::Error::custom(format!("duplicate member `{name}`")));
+                        return Err(de::Error::custom(say!(
+                            "duplicate member `{name}`",
+                            "字段 `{name}` 重复"
+                        )));
                     }
                     members.push((name, value));
                 }

@@ -21,11 +21,13 @@ use super::project::{LocalFunction, Project};
 use super::schema::Schema;
 use super::unknown_names;
 use crate::functions::printable;
+use crate::table::word;
 use yunbase_cli::environment::Environment;
 use yunbase_cli::exit::Exit;
 use yunbase_cli::failure::CliError;
 use yunbase_cli::moment::shown;
 use yunbase_cli::output::{print_note, print_warning};
+use yunbase_cli::{say, sayln};
 use yunbase_functions::host::NO_NODE_RUNS;
 
 /// Time that a request gets for each function of a large project: a node unpacks and loads them one after another.
@@ -118,8 +120,9 @@ pub(crate) async fn roll_out(
         let current = steps.filter_map(|step| rollout.live.get(&step.name).cloned());
         // The deploy has succeeded, even if the project's folder is read-only.
         if let Err(error) = deployed.note(&current.collect::<Vec<_>>()) {
-            print_warning(format_args!(
-                "{error}; the next deploy cannot detect changes made by others"
+            print_warning(say!(
+                "{error}; the next deploy cannot detect changes made by others",
+                "{error}；下次部署将无法发现他人的改动"
             ));
         }
     }
@@ -255,29 +258,43 @@ impl Rollout<'_> {
         let due = || self.steps.iter().filter(|step| step.change != Change::None);
         let target = self.environment.describe();
         if let Some(schema) = &self.schema {
-            let functions = due()
-                .map(|step| format!("deploy function {} ({})", step.name, step.change.shown()));
+            let functions = due().map(|step| {
+                say!(
+                    "deploy function {} ({})",
+                    "部署云函数 {}（{}）",
+                    step.name,
+                    word(step.change.shown())
+                )
+            });
             let mut lines: Vec<String> = schema.changes().map(printable).chain(functions).collect();
             if lines.is_empty() {
-                lines.push("nothing to change".to_owned());
+                lines.push(say!("nothing to change", "无需改动"));
             }
-            eprintln!("plan for {target}:\n  {}", lines.join("\n  "));
+            sayln!(
+                "plan for {target}:\n  {}",
+                "{target}的部署计划：\n  {}",
+                lines.join("\n  ")
+            );
         } else if due().next().is_some() {
             let verb = if self.how.dry_run {
-                "checking"
+                say!("checking", "正在检查")
             } else {
-                "deploying"
+                say!("deploying", "正在部署")
             };
             let (count, all) = (
                 due().count(),
                 self.steps.len() + self.activation.broken.len(),
             );
-            eprintln!("{verb} {count} of {all} functions: {target}");
+            sayln!(
+                "{verb} {count} of {all} functions: {target}",
+                "{verb} {all} 个云函数中的 {count} 个：{target}"
+            );
         }
         if self.activation.is_split() {
-            eprintln!(
-                "note: too many functions for one atomic deploy; all are checked first, then activated in batches"
-            );
+            print_note(say!(
+                "too many functions for one atomic deploy; all are checked first, then activated in batches",
+                "云函数太多，无法一次性原子部署；将先全部检查，再分批生效"
+            ));
         }
     }
 

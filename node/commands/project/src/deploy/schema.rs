@@ -22,8 +22,10 @@ use super::project_file::{Access, DeclaredCollection, DeclaredIndex, ProjectFile
 use yunbase_cli::environment::Environment;
 use yunbase_cli::exit::Exit;
 use yunbase_cli::failure::CliError;
+use yunbase_cli::language::translated;
 use yunbase_cli::management::Management;
 use yunbase_cli::output::print_note;
+use yunbase_cli::say;
 use yunbase_cli::{ejson, hidden_documents, index_wait, policy, rules};
 
 const UNCHANGED: &str = "unchanged";
@@ -90,8 +92,10 @@ impl Schema {
 
     fn row(&mut self, kind: &str, name: &str, change: &str) {
         if change == LEFT_ALONE {
-            print_note(format_args!(
-                "{kind} {name} is not in yunbase.json and is left alone"
+            let kind = crate::table::word(kind);
+            print_note(say!(
+                "{kind} {name} is not in yunbase.json and is left alone",
+                "{kind} {name} 不在 yunbase.json 中，保持原样"
             ));
         }
         self.rows
@@ -111,9 +115,9 @@ impl Schema {
             (Some(_), None) => {}
             (None, access) => {
                 let access = access.as_ref().map(|access| access.0.clone());
-                let mut text = format!("create collection {name}");
+                let mut text = say!("create collection {name}", "创建集合 {name}");
                 if let Some(access) = &access {
-                    text.push_str(&format!(" with rules {}", shown(access)));
+                    text.push_str(&say!(" with rules {}", "，安全规则为 {}", shown(access)));
                     self.row("rules", name, "new");
                 }
                 self.actions
@@ -138,16 +142,26 @@ impl Schema {
                 && live.get_str("mode").is_ok_and(|mode| mode == "PRIVATE")
                 && collection.access().await?.is_empty()
             {
-                let text = format!("keep the default rules PRIVATE for {name}");
+                let text = say!(
+                    "keep the default rules PRIVATE for {name}",
+                    "保留 {name} 的默认安全规则 PRIVATE"
+                );
                 self.actions
                     .push((Action::SetRules(name.to_owned(), live), text));
             }
             return Ok(());
         }
         self.row("rules", name, "changed");
-        let subject = if name == FILES { "all files" } else { name };
+        let subject = if name == FILES {
+            say!("all files", "所有文件")
+        } else {
+            name.to_owned()
+        };
         let (from, to) = (shown(&live), shown(&access.0));
-        let text = format!("change the rules of {subject} from {from} to {to}");
+        let text = say!(
+            "change the rules of {subject} from {from} to {to}",
+            "修改安全规则（{subject}）：从 {from} 改为 {to}"
+        );
         self.actions
             .push((Action::SetRules(name.to_owned(), access.0.clone()), text));
         Ok(())
@@ -175,17 +189,22 @@ impl Schema {
                 .index()
                 .map_err(|why| file.invalid(&member, &why))?;
             let name = index.name();
-            let drop = format!("drop it with `yunbase db index drop {collection} {name}`");
+            let drop = say!(
+                "drop it with `yunbase db index drop {collection} {name}`",
+                "用 `yunbase db index drop {collection} {name}` 删除它"
+            );
             let change = match indexes.remove(&name) {
                 Some(other) if !declared.matches(&other) => {
-                    return Err(conflict(format!(
-                        "index `{name}` exists with other keys or options; choose another name, or {drop}"
+                    return Err(conflict(say!(
+                        "index `{name}` exists with other keys or options; choose another name, or {drop}",
+                        "索引 `{name}` 已存在，但键或选项不同；请换一个名称，或{drop}"
                     )));
                 }
                 Some(same) if same["state"] == "failed" => {
                     let reason = &same["error"];
-                    return Err(conflict(format!(
-                        "the build of index `{name}` has failed: {reason}; correct the data and {drop}"
+                    return Err(conflict(say!(
+                        "the build of index `{name}` has failed: {reason}; correct the data and {drop}",
+                        "索引 `{name}` 构建失败：{reason}；请修正数据，并{drop}"
                     )));
                 }
                 Some(same) if same["state"] == "ready" => UNCHANGED,
@@ -196,20 +215,27 @@ impl Schema {
                 && live.is_some()
                 && let Some(key) = duplicate_key(client, collection, declared).await
             {
-                return Err(conflict(format!(
-                    "index `{name}` cannot be unique, because several documents have the key {key}; correct them first"
+                return Err(conflict(say!(
+                    "index `{name}` cannot be unique, because several documents have the key {key}; correct them first",
+                    "索引 `{name}` 不能设为唯一，因为多条记录的键都是 {key}；请先修正这些记录"
                 )));
             }
             self.row("index", &format!("{collection}.{name}"), change);
             if change != UNCHANGED {
-                let text = format!("build index {name} of {collection}");
+                let text = say!(
+                    "build index {name} of {collection}",
+                    "构建 {collection} 的索引 {name}"
+                );
                 self.actions
                     .push((Action::BuildIndex(collection.to_owned(), index), text));
             }
         }
         let count = declared.indexes.len() + indexes.len();
         if count > INDEXES_PER_COLLECTION_MAX {
-            let why = format!("{count} indexes exceed the limit of {INDEXES_PER_COLLECTION_MAX}");
+            let why = say!(
+                "{count} indexes exceed the limit of {INDEXES_PER_COLLECTION_MAX}",
+                "索引有 {count} 个，超过了 {INDEXES_PER_COLLECTION_MAX} 个的上限"
+            );
             return Err(file.invalid(&format!("collections.{collection}.indexes"), &why));
         }
         for name in indexes.keys() {
@@ -242,13 +268,14 @@ impl Schema {
                 aliases.push(alias.clone());
                 self.actions.push((
                     Action::AddAlias(alias.clone()),
-                    format!("add alias {alias}"),
+                    say!("add alias {alias}", "添加别名 {alias}"),
                 ));
             }
         }
         if aliases.len() > ALIASES_MAX {
-            let why = format!(
+            let why = say!(
                 "{} aliases exceed the limit of {ALIASES_MAX}",
+                "别名有 {} 个，超过了 {ALIASES_MAX} 个的上限",
                 aliases.len()
             );
             return Err(file.invalid("aliases", &why));
@@ -279,8 +306,9 @@ impl Schema {
             let is_unknown = optional.contains(&name.as_str())
                 && before.settings.iter().all(|one| one.name != *name);
             if is_unknown {
-                print_note(format_args!(
-                    "ignoring `{name}`; upgrade the cluster and deploy again to apply it"
+                print_note(say!(
+                    "ignoring `{name}`; upgrade the cluster and deploy again to apply it",
+                    "已忽略 `{name}`；升级集群并重新部署后才会生效"
                 ));
             }
             !is_unknown
@@ -306,8 +334,9 @@ impl Schema {
         let changed = policy::differences(&before, &after).into_iter();
         let changed =
             changed.map(|(name, _, to)| format!("\n    {name} = {}", to.unwrap_or_default()));
-        let text = format!(
+        let text = say!(
             "apply the {} policy{}",
+            "应用 {} 策略{}",
             after.preset,
             changed.collect::<String>()
         );
@@ -328,8 +357,10 @@ impl Schema {
     ) -> Result<(), CliError> {
         for (action, text) in &self.actions {
             action.apply(client, environment).await.map_err(|error| {
-                let message = format!(
-                    "cannot {text}: {error}; the steps of the plan before it are applied, and no function is deployed"
+                let reason = translated(&error);
+                let message = say!(
+                    "cannot {text}: {reason}; the steps of the plan before it are applied, and no function is deployed",
+                    "无法{text}：{reason}；计划中此前的步骤已经生效，云函数均未部署"
                 );
                 CliError::new(error.exit, message)
             })?;
@@ -377,7 +408,7 @@ async fn note_hidden_documents(file: &ProjectFile, client: &Client) {
     let ruled: Vec<&str> = ruled.map(|(name, _)| name.as_str()).collect();
     let note = Box::pin(hidden_documents::note(client, &ruled));
     if let Ok(Some(note)) = tokio::time::timeout(hidden_documents::TIME_MAX, note).await {
-        print_note(note);
+        print_note(note.localized());
     }
 }
 

@@ -10,6 +10,8 @@ use yunbase_functions::package::settings::SHARED_WORKER;
 
 use super::{entry_module, triggers};
 use yunbase_cli::failure::CliError;
+use yunbase_cli::language::Text;
+use yunbase_cli::say;
 
 /// What functions run on, as the cluster has it.
 const RUNTIME: &str = "Node.js 24";
@@ -33,26 +35,56 @@ pub(super) const APPLIED: [&str; 14] = [
     "protocolType",
 ];
 /// Unsupported members that need more than their name to be understood.
-const EXPLANATIONS: [(&str, &str); 7] = [
-    ("app", "publish the built site with `yunbase site deploy`"),
+static EXPLANATIONS: [(&str, Text); 7] = [
+    (
+        "app",
+        Text::fixed(
+            "publish the built site with `yunbase site deploy`",
+            "请用 `yunbase site deploy` 发布构建好的网站",
+        ),
+    ),
     (
         "hosting",
-        "publish the built site with `yunbase site deploy`; `yunbase migrate` copies its routes to yunbase.json",
+        Text::fixed(
+            "publish the built site with `yunbase site deploy`; `yunbase migrate` copies its routes to yunbase.json",
+            "请用 `yunbase site deploy` 发布构建好的网站；`yunbase migrate` 会把其路由复制到 yunbase.json",
+        ),
     ),
     (
         "aclRule",
-        "every signed-in user can call the function, so check the caller in its code",
+        Text::fixed(
+            "every signed-in user can call the function, so check the caller in its code",
+            "所有已登录用户都能调用该云函数，请在代码中检查调用者",
+        ),
     ),
     (
         "databases",
-        "`yunbase migrate` copies the rules of its collections to yunbase.json",
+        Text::fixed(
+            "`yunbase migrate` copies the rules of its collections to yunbase.json",
+            "`yunbase migrate` 会把其中各集合的安全规则复制到 yunbase.json",
+        ),
     ),
-    ("permissions", "move it to the function's config.json"),
+    (
+        "permissions",
+        Text::fixed(
+            "move it to the function's config.json",
+            "请把它移到云函数的 config.json",
+        ),
+    ),
     (
         "vpc",
-        "allow private networks with the `functions_allowed_networks` setting of the nodes",
+        Text::fixed(
+            "allow private networks with the `functions_allowed_networks` setting of the nodes",
+            "要访问内网，请设置节点的 `functions_allowed_networks`",
+        ),
     ),
-    ("layers", "include their files with the function"),
+    (
+        "layers",
+        Text::fixed(
+            "include their files with the function",
+            "请把层中的文件放入云函数目录",
+        ),
+    ),
 ];
 
 /// What the files of a project say of one function.
@@ -132,8 +164,9 @@ impl Settings {
             // Workers start before their function is known, and always have this option.
             let is_other = |option: &str| option != "--openssl-legacy-provider";
             if name == "NODE_OPTIONS" && value.split_whitespace().any(is_other) {
-                notes.push(format!(
-                    "{place}: `NODE_OPTIONS` applies only to the processes that the function starts"
+                notes.push(say!(
+                    "{place}: `NODE_OPTIONS` applies only to the processes that the function starts",
+                    "{place}：`NODE_OPTIONS` 只对云函数启动的子进程生效"
                 ));
             }
             self.variables.insert(name.clone(), value);
@@ -156,8 +189,9 @@ impl Settings {
             None => {}
             Some("http") => self.is_server = Some(true),
             Some("event") => self.is_server = Some(false),
-            Some(other) => notes.push(format!(
-                "{place}: ignoring unknown type `{other}`; use HTTP or Event"
+            Some(other) => notes.push(say!(
+                "{place}: ignoring unknown type `{other}`; use HTTP or Event",
+                "{place}：已忽略未知类型 `{other}`；请使用 HTTP 或 Event"
             )),
         }
         Ok(())
@@ -194,7 +228,7 @@ impl Settings {
 
 fn explanation(member: &str) -> Option<&'static str> {
     let found = EXPLANATIONS.iter().find(|(name, _)| *name == member);
-    found.map(|(_, explanation)| *explanation)
+    found.map(|(_, explanation)| explanation.localized())
 }
 
 /// Notes what a function gets instead of the runtime that it names, or refuses what cannot run at all.
@@ -203,11 +237,15 @@ fn check_runtime(label: &str, place: &str, notes: &mut Vec<String>) -> Result<()
     match label_in_small.strip_prefix(RUNTIME_LABEL) {
         Some(version) if version.starts_with("24") => Ok(()),
         Some(_) => {
-            notes.push(format!("{place}: runs on {RUNTIME}, not on {label}"));
+            notes.push(say!(
+                "{place}: runs on {RUNTIME}, not on {label}",
+                "{place}：将运行在 {RUNTIME} 上，而不是 {label}"
+            ));
             Ok(())
         }
-        None => Err(CliError::usage(format!(
-            "{place}: unknown runtime `{label}`; functions run on {RUNTIME}, unless they are HTTP functions with an {BOOTSTRAP} script"
+        None => Err(CliError::usage(say!(
+            "{place}: unknown runtime `{label}`; functions run on {RUNTIME}, unless they are HTTP functions with an {BOOTSTRAP} script",
+            "{place}：未知的运行时 `{label}`；除带有 {BOOTSTRAP} 脚本的 HTTP 函数外，云函数都运行在 {RUNTIME} 上"
         ))),
     }
 }
@@ -221,8 +259,9 @@ pub(super) struct Members<'a> {
 impl<'a> Members<'a> {
     pub(super) fn of(value: &'a Value, place: &'a str) -> Result<Self, CliError> {
         let members = value.as_object();
-        let members =
-            members.ok_or_else(|| CliError::usage(format!("{place} must be an object")))?;
+        let members = members.ok_or_else(|| {
+            CliError::usage(say!("{place} must be an object", "{place} 必须是对象"))
+        })?;
         Ok(Self { members, place })
     }
 
@@ -237,9 +276,11 @@ impl<'a> Members<'a> {
             if is_empty || known.contains(&name.as_str()) {
                 continue;
             }
-            let more = explanation(name).map_or_else(String::new, |more| format!("; {more}"));
-            notes.push(format!(
+            let more =
+                explanation(name).map_or_else(String::new, |more| say!("; {more}", "；{more}"));
+            notes.push(say!(
                 "{}: ignoring unsupported `{name}`{more}",
+                "{}：已忽略不支持的 `{name}`{more}",
                 self.place
             ));
         }
@@ -254,10 +295,17 @@ impl<'a> Members<'a> {
         else {
             return Ok(());
         };
-        let expected = || format!("expected one of `{}`", known.join("`, `"));
+        let expected = || {
+            say!(
+                "expected one of `{}`",
+                "可用的字段有 `{}`",
+                known.join("`, `")
+            )
+        };
         let remedy = explanation(name).map_or_else(expected, str::to_owned);
-        Err(CliError::usage(format!(
+        Err(CliError::usage(say!(
             "{}: unknown member `{name}`; {remedy}",
+            "{}：未知字段 `{name}`；{remedy}",
             self.place
         )))
     }
@@ -270,7 +318,7 @@ impl<'a> Members<'a> {
         let object = |value: &'a Value| {
             value
                 .as_object()
-                .ok_or_else(|| self.wrong(name, "an object"))
+                .ok_or_else(|| self.wrong(name, &say!("an object", "是对象")))
         };
         Ok(self
             .get(name)
@@ -284,24 +332,28 @@ impl<'a> Members<'a> {
     pub(super) fn flag(&self, name: &str) -> Result<Option<bool>, CliError> {
         let flag = self.get(name).map(|value| plain(value).trim().parse());
         flag.transpose()
-            .map_err(|_| self.wrong(name, "true or false"))
+            .map_err(|_| self.wrong(name, &say!("true or false", "是 true 或 false")))
     }
 
     fn wrong(&self, name: &str, what: &str) -> CliError {
-        CliError::usage(format!("{}: `{name}` must be {what}", self.place))
+        CliError::usage(say!(
+            "{}: `{name}` must be {what}",
+            "{}：`{name}` 必须{what}",
+            self.place
+        ))
     }
 
     pub(super) fn text(&self, name: &str) -> Result<Option<String>, CliError> {
         match self.get(name) {
             None => Ok(None),
             Some(Value::String(text)) => Ok(Some(text.clone())),
-            Some(_) => Err(self.wrong(name, "a string")),
+            Some(_) => Err(self.wrong(name, &say!("a string", "是字符串"))),
         }
     }
 
     pub(super) fn required(&self, name: &str) -> Result<String, CliError> {
         let text = self.text(name)?.filter(|text| !text.is_empty());
-        text.ok_or_else(|| self.wrong(name, "given"))
+        text.ok_or_else(|| self.wrong(name, &say!("given", "填写")))
     }
 
     /// A number, also one that a placeholder has made a text.
@@ -310,14 +362,16 @@ impl<'a> Members<'a> {
             return Ok(None);
         };
         let number = plain(value).trim().parse();
-        number.map(Some).map_err(|_| self.wrong(name, "an integer"))
+        number
+            .map(Some)
+            .map_err(|_| self.wrong(name, &say!("an integer", "是整数")))
     }
 
     pub(super) fn list(&self, name: &str) -> Result<Option<&'a [Value]>, CliError> {
         match self.get(name) {
             None => Ok(None),
             Some(Value::Array(values)) => Ok(Some(values)),
-            Some(_) => Err(self.wrong(name, "a list")),
+            Some(_) => Err(self.wrong(name, &say!("a list", "是数组"))),
         }
     }
 
@@ -327,7 +381,7 @@ impl<'a> Members<'a> {
         let texts: Option<Vec<String>> = values
             .map(|value| value.as_str().map(str::to_owned))
             .collect();
-        texts.ok_or_else(|| self.wrong(name, "a list of strings"))
+        texts.ok_or_else(|| self.wrong(name, &say!("a list of strings", "是字符串数组")))
     }
 }
 

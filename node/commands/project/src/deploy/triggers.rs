@@ -13,6 +13,7 @@ use yunbase_client::functions::{ChangeTrigger, FunctionConfig, TimerTrigger};
 
 use super::settings::{Members, plain};
 use yunbase_cli::failure::CliError;
+use yunbase_cli::say;
 
 const TIMER_MEMBERS: &[&str] = &["name", "type", "config", "timeZone", "missed", "message"];
 
@@ -42,8 +43,9 @@ fn retries_of(
 ) -> Result<u32, CliError> {
     let retries = members.number("retries")?;
     if retries == Some(0) {
-        notes.push(format!(
-            "{place}: `retries` is 0, which means the default of 5; the least number of retries is 1"
+        notes.push(say!(
+            "{place}: `retries` is 0, which means the default of 5; the least number of retries is 1",
+            "{place}：`retries` 为 0 表示使用默认值 5；重试次数最少为 1"
         ));
     }
     Ok(retries.unwrap_or_default())
@@ -57,14 +59,15 @@ pub(super) fn add(
     notes: &mut Vec<String>,
 ) -> Result<(), CliError> {
     for (index, trigger) in triggers.iter().enumerate() {
-        let place = format!("{place}, trigger {}", index + 1);
+        let place = say!("{place}, trigger {}", "{place} 的第 {} 个触发器", index + 1);
         let members = Members::of(trigger, &place)?;
         let name = members.text("name")?;
         let kind = members.text("type")?.unwrap_or_default();
         // Projects have this form from other clouds, and the vendor serves no path for it.
         if kind == "http" && members.get("path").is_none() && trigger["config"].is_object() {
-            notes.push(format!(
-                "{place}: ignoring an HTTP trigger without a `path`"
+            notes.push(say!(
+                "{place}: ignoring an HTTP trigger without a `path`",
+                "{place}：已忽略没有 `path` 的 HTTP 触发器"
             ));
             continue;
         }
@@ -86,8 +89,9 @@ pub(super) fn add(
                 retries: retries_of(&members, &place, notes)?,
             }),
             "http" => config.http_paths.push(closed_if(members.flag("auth")?, members.required("path")?)),
-            other => notes.push(format!(
-                "{place}: ignoring unsupported type `{other}`; supported types are timer, change and http"
+            other => notes.push(say!(
+                "{place}: ignoring unsupported type `{other}`; supported types are timer, change and http",
+                "{place}：已忽略不支持的类型 `{other}`；支持的类型有 timer、change 和 http"
             )),
         }
     }

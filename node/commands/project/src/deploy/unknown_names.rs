@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use yunbase_base::call::is_system;
 use yunbase_base::policy::INVOKE_PREFIX;
 use yunbase_cli::output::print_note;
+use yunbase_cli::say;
 use yunbase_client::Client;
 use yunbase_client::functions::FunctionInfo;
 
@@ -23,8 +24,9 @@ pub(super) fn note_functions(project: &Project, live: &BTreeMap<String, Function
             && !live.contains_key(name)
             && project.functions.iter().all(|one| one.name != name)
         {
-            print_note(printable(&format!(
-                "`{setting}` in yunbase.json has no effect: function `{name}` does not exist; ignore this if it is a service"
+            print_note(printable(&say!(
+                "`{setting}` in yunbase.json has no effect: function `{name}` does not exist; ignore this if it is a service",
+                "yunbase.json 中的 `{setting}` 不起作用：云函数 `{name}` 不存在；如果它是服务，请忽略此提示"
             )));
         }
     }
@@ -53,8 +55,9 @@ pub(super) async fn note_collections(project: &Project, client: &Client) {
     known.extend(declared.map(|(name, _)| name.as_str()));
     for (function, collection) in triggers {
         if !known.contains(collection.as_str()) && !is_system(collection) {
-            print_note(printable(&format!(
-                "function `{function}` has a trigger on collection `{collection}`, which does not exist"
+            print_note(printable(&say!(
+                "function `{function}` has a trigger on collection `{collection}`, which does not exist",
+                "云函数 `{function}` 的触发器所用的集合 `{collection}` 不存在"
             )));
         }
     }

@@ -14,6 +14,7 @@ use super::project::WECHAT_FILE;
 use super::settings::Members;
 use yunbase_cli::exit::Exit;
 use yunbase_cli::failure::CliError;
+use yunbase_cli::{say, sayln};
 
 const PROGRAM: &str = match cfg!(windows) {
     true => r"node_modules\.bin\miniprogram-ci.cmd",
@@ -63,15 +64,21 @@ impl UploadArgs {
         // `miniprogram-ci` requires a version for a preview too.
         let version = self.upload_version.as_deref().unwrap_or("0.0.0");
         let missing = |what: String| CliError::new(Exit::NotFound, format!("--{verb}: {what}"));
-        let config = lenient_json::read(&project.join(WECHAT_FILE))?
-            .ok_or_else(|| missing(format!("{} has no {WECHAT_FILE}", project.display())))?;
+        let config = lenient_json::read(&project.join(WECHAT_FILE))?.ok_or_else(|| {
+            missing(say!(
+                "{} has no {WECHAT_FILE}",
+                "{} 中没有 {WECHAT_FILE}",
+                project.display()
+            ))
+        })?;
         let config = Members::of(&config, WECHAT_FILE)?;
         let appid = config
             .text("appid")?
             .filter(|appid| appid.starts_with("wx"));
         let appid = appid.ok_or_else(|| {
-            CliError::usage(format!(
-                "--{verb}: `appid` in {WECHAT_FILE} must be the AppID of the Mini Program"
+            CliError::usage(say!(
+                "--{verb}: `appid` in {WECHAT_FILE} must be the AppID of the Mini Program",
+                "--{verb}：{WECHAT_FILE} 中的 `appid` 必须是小程序的 AppID"
             ))
         })?;
         let kind = match config.text("compileType")?.as_deref() {
@@ -85,13 +92,19 @@ impl UploadArgs {
         if !facts
             .is_ok_and(|facts| facts.is_file() && yunbase_base::files::mode(&facts) & 0o111 != 0)
         {
-            return Err(missing(format!(
+            return Err(missing(say!(
                 "miniprogram-ci is not installed; run `npm install --save-dev miniprogram-ci` in {}",
+                "没有安装 miniprogram-ci；请在 {} 中运行 `npm install --save-dev miniprogram-ci`",
                 project.display()
             )));
         }
-        let (key, converted_key) = readable_key(key)
-            .map_err(|error| missing(format!("cannot read the key {}: {error}", key.display())))?;
+        let (key, converted_key) = readable_key(key).map_err(|error| {
+            missing(say!(
+                "cannot read the key {}: {error}",
+                "无法读取密钥 {}：{error}",
+                key.display()
+            ))
+        })?;
 
         // With `=`, a value that begins with `-` is not taken for an option.
         let option = |name: &str, value: OsString| {
@@ -143,18 +156,33 @@ fn readable_key(key: &Path) -> std::io::Result<(PathBuf, Option<TempPath>)> {
 
 impl Upload {
     pub(super) async fn run(mut self, dry_run: bool) -> Result<(), CliError> {
+        let action = if self.verb == "preview" {
+            "预览"
+        } else {
+            "上传"
+        };
+        let verb = self.verb;
         if dry_run {
-            eprintln!("would {} the Mini Program with miniprogram-ci", self.verb);
+            sayln!(
+                "would {verb} the Mini Program with miniprogram-ci",
+                "将用 miniprogram-ci {action}小程序"
+            );
             return Ok(());
         }
         let why = match self.command.status().await {
             Ok(status) if status.success() => return Ok(()),
-            Ok(status) => format!("miniprogram-ci ended with {status}; see its output above"),
-            Err(error) => format!("cannot start miniprogram-ci: {error}"),
+            Ok(status) => say!(
+                "miniprogram-ci ended with {status}; see its output above",
+                "miniprogram-ci 失败（{status}）；请查看上面的输出"
+            ),
+            Err(error) => say!(
+                "cannot start miniprogram-ci: {error}",
+                "无法启动 miniprogram-ci：{error}"
+            ),
         };
-        Err(CliError::failed(format!(
-            "the deploy succeeded, but the Mini Program was not {}ed: {why}",
-            self.verb
+        Err(CliError::failed(say!(
+            "the deploy succeeded, but the Mini Program was not {verb}ed: {why}",
+            "部署成功，但小程序{action}失败：{why}"
         )))
     }
 }

@@ -8,6 +8,7 @@ use std::path::Path;
 use yunbase_functions::package::{PackageLimits, pack_zip, unpack};
 
 use yunbase_cli::failure::CliError;
+use yunbase_cli::say;
 
 /// Whether a path is that of a zip file, by its name.
 pub(super) fn is_zip(path: &Path) -> bool {
@@ -25,8 +26,9 @@ pub(crate) fn check_name(name: &str) -> Result<(), CliError> {
     if is_name {
         return Ok(());
     }
-    Err(CliError::usage(format!(
-        "{name:?} is not a valid function name: use 2 to 60 letters, digits, `-` and `_`, beginning with a letter and ending with a letter or digit"
+    Err(CliError::usage(say!(
+        "{name:?} is not a valid function name: use 2 to 60 letters, digits, `-` and `_`, beginning with a letter and ending with a letter or digit",
+        "{name:?} 不是有效的云函数名称：请使用 2 到 60 个字母、数字、`-` 和 `_`，以字母开头，以字母或数字结尾"
     )))
 }
 

@@ -5,6 +5,7 @@ use std::io::{BufRead as _, BufReader, Seek as _, SeekFrom};
 use std::time::Duration;
 
 use yunbase_cli::dev_layout::Layout;
+use yunbase_cli::language::Language;
 
 use crate::functions::printable;
 
@@ -34,7 +35,8 @@ pub(super) async fn follow(layout: &Layout, nodes: u16) {
                 if let Some((_, rest)) = String::from_utf8_lossy(line).split_once(MARK) {
                     // A log in JSON goes on after the message.
                     let code = rest.split('"').next().unwrap_or_default().trim_end();
-                    eprintln!("{MARK}{}", printable(code));
+                    let label = Language::of_markers().pick(MARK, "验证码：");
+                    eprintln!("{label}{}", printable(code));
                 }
                 line.clear();
             }

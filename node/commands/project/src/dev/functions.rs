@@ -18,6 +18,7 @@ use crate::functions::entry_text;
 use yunbase_cli::environment::Environment;
 use yunbase_cli::failure::CliError;
 use yunbase_cli::output::print_error;
+use yunbase_cli::{say, sayln};
 
 /// The quiet period before a deployment: editors write a file in several steps, within a few milliseconds. It delays
 /// every save, so it is short; a later step is deployed separately.
@@ -61,7 +62,10 @@ async fn deploy(
         if let (Some(name), Some("new" | "code" | "settings"), Some(version)) =
             (member("function"), member("change"), version)
         {
-            eprintln!("{name}: version {version} is live after {took} ms");
+            sayln!(
+                "{name}: version {version} is live after {took} ms",
+                "{name}：版本 {version} 已生效，用时 {took} ms"
+            );
         }
     }
     Ok(())
@@ -73,10 +77,11 @@ async fn deploy_changes(folder: &Path, environment: &Environment) {
     let changes = Arc::new(Changes::default());
     let watcher = watch(&root, file, changes.clone());
     if let Err(error) = &watcher {
-        eprintln!(
-            "error: cannot watch {} for changes: {error}",
+        print_error(say!(
+            "cannot watch {} for changes: {error}",
+            "无法监视 {} 的改动：{error}",
             root.display()
-        );
+        ));
     }
     changes.note(PROJECT_FILE.to_owned());
     loop {

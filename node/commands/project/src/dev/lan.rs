@@ -3,6 +3,7 @@
 use std::net::{IpAddr, Ipv4Addr, UdpSocket};
 
 use yunbase_cli::exit::Exit;
+use yunbase_cli::say;
 
 use super::Problem;
 
@@ -10,8 +11,9 @@ use super::Problem;
 pub(super) fn address(given: Option<Ipv4Addr>) -> Result<Ipv4Addr, Problem> {
     if let Some(address) = given {
         if address.is_unspecified() || address.is_multicast() || address.is_broadcast() {
-            let message = format!(
-                "--lan: {address} is not the address of a machine; give the one at which the phone reaches this machine"
+            let message = say!(
+                "--lan: {address} is not the address of a machine; give the one at which the phone reaches this machine",
+                "--lan：{address} 不是主机地址；请填写手机访问本机所用的地址"
             );
             return Err(Problem::new(Exit::Usage, message));
         }
@@ -25,7 +27,10 @@ pub(super) fn address(given: Option<Ipv4Addr>) -> Result<Ipv4Addr, Problem> {
     found.ok_or_else(|| {
         Problem::new(
             Exit::Failed,
-            "--lan: this machine has no private IPv4 address; connect it to the phone's network, or name an address with --lan=ADDRESS",
+            say!(
+                "--lan: this machine has no private IPv4 address; connect it to the phone's network, or name an address with --lan=ADDRESS",
+                "--lan：本机没有内网 IPv4 地址；请连接手机所在的网络，或用 --lan=ADDRESS 指定地址"
+            ),
         )
     })
 }

@@ -3,6 +3,7 @@
 use std::net::{SocketAddr, TcpListener};
 
 use yunbase_cli::dev_layout::Addresses;
+use yunbase_cli::say;
 
 /// State of a listening socket in `/proc/net/tcp`.
 const LISTENING: &str = "0A";
@@ -14,8 +15,9 @@ pub(super) fn unavailable(addresses: &Addresses) -> Option<String> {
         .into_iter()
         .find_map(|(purpose, address)| {
             let error = TcpListener::bind(address).err()?;
-            Some(format!(
-                "cannot use {address} as its {purpose} port: {error}"
+            Some(say!(
+                "cannot use {address} as its {purpose} port: {error}",
+                "无法把 {address} 用作 {purpose} 端口：{error}"
             ))
         })
 }

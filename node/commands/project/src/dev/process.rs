@@ -15,6 +15,7 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(15);
 /// Longest wait for a killed node to disappear.
 const KILL_TIMEOUT: Duration = Duration::from_secs(5);
 const STOP_POLL: Duration = Duration::from_millis(20);
+const OWNER_POLL: Duration = Duration::from_millis(100);
 
 /// How a node process relates to the command that starts it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -28,6 +29,28 @@ pub(super) enum Lifetime {
 /// The file that exists while node `k` is configured by `--lan`, so that a restarted node keeps the development sign-in.
 pub(super) fn lan_marker(layout: &Layout, k: u16) -> PathBuf {
     layout.node(k).join("lan")
+}
+
+/// The file with the process id of the command that started the cluster. [`stop`] removes it; killing a node does not.
+fn owner_file(layout: &Layout) -> PathBuf {
+    layout.node(1).join("owner")
+}
+
+/// Records that this command starts the cluster.
+pub(super) fn claim(layout: &Layout) -> io::Result<()> {
+    std::fs::create_dir_all(layout.node(1))?;
+    std::fs::write(owner_file(layout), std::process::id().to_string())
+}
+
+/// Completes when another command has stopped the cluster, even if a third has already started it again.
+pub(super) async fn stopped_elsewhere(layout: &Layout) {
+    let is_owner = || match std::fs::read_to_string(owner_file(layout)) {
+        Ok(pid) => pid.parse() == Ok(std::process::id()),
+        Err(error) => error.kind() != io::ErrorKind::NotFound,
+    };
+    while is_owner() {
+        tokio::time::sleep(OWNER_POLL).await;
+    }
 }
 
 /// Starts node `k`; its output goes to its log file. Returns its process id.
@@ -80,6 +103,8 @@ pub(super) fn stop(layout: &Layout, nodes: impl IntoIterator<Item = u16> + Clone
     for k in nodes {
         let _ = std::fs::remove_file(layout.node_pid(k));
     }
+    // Last, because the owner then exits, which would cut short the shutdown of its nodes.
+    let _ = std::fs::remove_file(owner_file(layout));
 }
 
 /// The last lines of a node's log, for a message about a failed start.

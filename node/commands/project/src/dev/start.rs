@@ -12,13 +12,15 @@ use yunbase_client::proto::JoinTokenRequest;
 
 use super::process::{self, Lifetime};
 use super::{Problem, StartArgs, functions, lan, ports, system};
-use crate::functions::RUNTIME_FOLDER;
 use yunbase_cli::dev_layout::{Addresses, DevJson, DevNode, Layout, Operator, Settings};
 use yunbase_cli::environment::Environment;
 use yunbase_cli::exit::Exit;
+use yunbase_cli::language::{Language, Text};
 use yunbase_cli::management::Management;
 use yunbase_cli::output::{line, print_warning, shell};
 use yunbase_cli::target::Target;
+use yunbase_cli::{say, sayln, text};
+use yunbase_functions::host::{has_runtime, runtime_directory};
 
 const DEFAULT_PORT: u16 = 7600;
 /// Name of the first operator, an owner.
@@ -32,12 +34,19 @@ const READY_POLL: Duration = Duration::from_millis(20);
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(15);
 const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 /// The remedy for a port conflict once the ports are stored in the folder.
-const KEEPS_PORTS: &str = "an existing cluster keeps its ports, so stop the program that uses this one, or start a new cluster with another --dir and --port";
+static KEEPS_PORTS: Text = Text::fixed(
+    "an existing cluster keeps its ports, so stop the program that uses this one, or start a new cluster with another --dir and --port",
+    "已有集群的端口不能更改，请停止占用该端口的程序，或用另外的 --dir 和 --port 启动新集群",
+);
 
 /// Runs `yunbase dev`. `lan` is the flag `--lan` with its optional value.
 pub(super) async fn run(args: StartArgs, lan: Option<Option<Ipv4Addr>>) -> Result<Exit, Problem> {
     if let Some(folder) = args.functions.as_ref().filter(|folder| !folder.is_dir()) {
-        let message = format!("--functions: directory {} does not exist", folder.display());
+        let message = say!(
+            "--functions: directory {} does not exist",
+            "--functions：目录 {} 不存在",
+            folder.display()
+        );
         return Err(Problem::new(Exit::NotFound, message));
     }
     let lan = lan.map(lan::address).transpose()?;
@@ -47,8 +56,9 @@ pub(super) async fn run(args: StartArgs, lan: Option<Option<Ipv4Addr>>) -> Resul
     if let Some(k) = (1..=settings.nodes).find(|k| process::running(&layout, *k).is_some()) {
         return Err(Problem::new(
             Exit::Conflict,
-            format!(
+            say!(
                 "node {k} of {} is running; stop it with `yunbase dev stop --dir {}`",
+                "{} 的节点 {k} 正在运行；可用 `yunbase dev stop --dir {}` 停止它",
                 layout.path().display(),
                 shell::word(&args.dir)
             ),
@@ -59,6 +69,7 @@ pub(super) async fn run(args: StartArgs, lan: Option<Option<Ipv4Addr>>) -> Resul
     } else {
         Lifetime::WithParent
     };
+    process::claim(&layout)?;
     let started = start_all(&layout, &settings, &args.env, lan, lifetime).await;
     let json = match started {
         Ok(json) => json,
@@ -91,8 +102,20 @@ pub(super) async fn run(args: StartArgs, lan: Option<Option<Ipv4Addr>>) -> Resul
         () = interrupted => {}
         () = following => {}
         () = super::codes::follow(&layout, settings.nodes) => {}
+        // The folder may already belong to another `dev`.
+        () = process::stopped_elsewhere(&layout) => {
+            sayln!("the cluster was stopped by another command", "集群已被另一条命令停止");
+            return Ok(Exit::Ok);
+        }
     }
-    eprintln!("stopping; data is kept in {}", layout.path().display());
+    let dir = layout.path().display();
+    match settings.ephemeral {
+        true => sayln!("stopping, and deleting {dir}", "正在停止，并删除 {dir}"),
+        false => sayln!(
+            "stopping; data is kept in {dir}",
+            "正在停止；数据保留在 {dir}"
+        ),
+    }
     process::stop(&layout, 1..=settings.nodes);
     if settings.ephemeral {
         std::fs::remove_dir_all(layout.path())?;
@@ -111,14 +134,18 @@ fn settings(layout: &Layout, args: &StartArgs) -> Result<Settings, Problem> {
         if settings.port == 0 || Addresses::of(settings.port, settings.nodes).is_none() {
             return Err(Problem::new(
                 Exit::Usage,
-                "--port: all node ports must be between 1 and 65535",
+                say!(
+                    "--port: all node ports must be between 1 and 65535",
+                    "--port：所有节点的端口都必须在 1 到 65535 之间"
+                ),
             ));
         }
         // Checked before the ports are stored, so that the same folder can be tried again with another `--port`.
         for k in 1..=settings.nodes {
             if let Some(reason) = ports::unavailable(&addresses(&settings, k)?) {
-                let message = format!(
-                    "node {k} {reason}; choose other ports with --port, or stop the program that uses this one"
+                let message = say!(
+                    "node {k} {reason}; choose other ports with --port, or stop the program that uses this one",
+                    "节点 {k} {reason}；请用 --port 选择其他端口，或停止占用该端口的程序"
                 );
                 return Err(Problem::new(Exit::Failed, message));
             }
@@ -132,8 +159,9 @@ fn settings(layout: &Layout, args: &StartArgs) -> Result<Settings, Problem> {
     {
         return Err(Problem::new(
             Exit::Conflict,
-            format!(
+            say!(
                 "{} contains a cluster of {} nodes starting at port {}; use the same settings, or choose another --dir",
+                "{} 中已有一个 {} 节点的集群，起始端口为 {}；请使用相同的设置，或换一个 --dir",
                 layout.path().display(),
                 present.nodes,
                 present.port
@@ -158,7 +186,11 @@ async fn start_all(
         if !cfg!(target_os = "linux")
             && let Some(reason) = ports::unavailable(&addresses)
         {
-            let message = format!("node {k} {reason}; {KEEPS_PORTS}");
+            let message = say!(
+                "node {k} {reason}; {}",
+                "节点 {k} {reason}；{}",
+                KEEPS_PORTS.localized()
+            );
             return Err(Problem::new(Exit::Failed, message));
         }
         std::fs::create_dir_all(layout.node(k))?;
@@ -224,7 +256,10 @@ async fn wait_joined(layout: &Layout, settings: &Settings, k: u16) -> Result<(),
             let log = process::log_tail(layout, k);
             return Err(Problem::new(
                 Exit::Failed,
-                format!("node {k} did not join the cluster; log output:\n{log}"),
+                say!(
+                    "node {k} did not join the cluster; log output:\n{log}",
+                    "节点 {k} 未能加入集群；日志：\n{log}"
+                ),
             ));
         }
         tokio::time::sleep(READY_POLL).await;
@@ -243,7 +278,11 @@ async fn join_token(layout: &Layout, settings: &Settings) -> Result<String, Prob
     let unavailable = |status: tonic::Status| {
         Problem::new(
             Exit::Unavailable,
-            format!("cannot get a join token from node 1: {}", status.message()),
+            say!(
+                "cannot get a join token from node 1: {}",
+                "无法从节点 1 获取加入令牌：{}",
+                status.message()
+            ),
         )
     };
     let mut management = Management::connect(&url, credentials, ANSWER_TIMEOUT)
@@ -288,8 +327,8 @@ fn write_config(
     }
     set("peer_address", own.peer);
     set("s3_address", own.s3);
-    // One for all nodes; `yunbase fn setup` fills it.
-    let runtime = layout.path().join(RUNTIME_FOLDER);
+    // All nodes share one.
+    let runtime = runtime_directory(layout.path());
     set("functions_runtime", runtime.to_string_lossy().into_owned());
     if k == 1 {
         set("bootstrap_env", env.to_owned());
@@ -329,17 +368,27 @@ pub(super) async fn wait_ready(
             let pid = require_running(layout, settings, k)?;
             let reason = match response {
                 Ok(Ok((200, _))) if !ports::belongs_to_another(&address, pid) => break,
-                Ok(Ok((200, _))) => format!("another process uses {address}; {KEEPS_PORTS}"),
+                Ok(Ok((200, _))) => say!(
+                    "another process uses {address}; {}",
+                    "另一个进程占用了 {address}；{}",
+                    KEEPS_PORTS.localized()
+                ),
                 Ok(Ok((_, reason))) => reason,
-                Ok(Err(_)) | Err(_) => "no response".to_owned(),
+                Ok(Err(_)) | Err(_) => say!("no response", "没有响应"),
             };
             if Instant::now() > given_up {
                 let seconds = READY_TIMEOUT.as_secs();
-                let message = format!("node {k} is not ready after {seconds} s: {reason}");
+                let message = say!(
+                    "node {k} is not ready after {seconds} s: {reason}",
+                    "节点 {k} 在 {seconds} 秒后仍未就绪：{reason}"
+                );
                 return Err(Problem::new(Exit::Unavailable, message));
             }
             if last_message.elapsed() >= PROGRESS_INTERVAL {
-                eprintln!("waiting for node {k}: {reason}");
+                sayln!(
+                    "waiting for node {k}: {reason}",
+                    "正在等待节点 {k}：{reason}"
+                );
                 last_message = Instant::now();
             }
             tokio::time::sleep(READY_POLL).await;
@@ -357,9 +406,14 @@ fn require_running(layout: &Layout, settings: &Settings, k: u16) -> Result<u32, 
     // A node that is exiting may still hold its own ports, so its log has to confirm the cause.
     let taken = ports::unavailable(&addresses(settings, k)?);
     let message = match taken.filter(|_| log.contains("failed to listen")) {
-        Some(reason) => format!("node {k} {reason}; {KEEPS_PORTS}"),
-        None => format!(
+        Some(reason) => say!(
+            "node {k} {reason}; {}",
+            "节点 {k} {reason}；{}",
+            KEEPS_PORTS.localized()
+        ),
+        None => say!(
             "node {k} exited while starting; fix the cause below, or start a new cluster with another --dir and --port. Log output from {}:\n{log}",
+            "节点 {k} 在启动时退出；请排除下面的故障，或用另外的 --dir 和 --port 启动新集群。{} 中的日志：\n{log}",
             layout.node_log(k).display()
         ),
     };
@@ -412,20 +466,23 @@ fn environment(json: &DevJson) -> Environment {
 fn warn_about_functions(layout: &Layout, args: &StartArgs) {
     let is_set = |name| std::env::var_os(name).is_some();
     #[cfg(not(target_os = "linux"))]
-    print_warning(
+    print_warning(say!(
         "functions have no sandbox on this system: they can do everything that you can, so deploy only code that you trust",
-    );
+        "云函数在此系统上没有沙箱，拥有你的全部权限，请只部署可信的代码"
+    ));
     #[cfg(target_os = "linux")]
     if let Some(remedy) = yunbase_functions::sandbox::namespaces_forbidden()
         && !is_set("YUNBASE_FUNCTIONS_ISOLATION")
     {
-        eprintln!(
-            "warning: functions cannot run, because this user may not create namespaces; {remedy}; or set YUNBASE_FUNCTIONS_ISOLATION=process for a weaker sandbox"
-        );
+        print_warning(say!(
+            "functions cannot run, because this user may not create namespaces; {remedy}; or set YUNBASE_FUNCTIONS_ISOLATION=process for a weaker sandbox",
+            "云函数无法运行，因为当前用户不能创建命名空间；{remedy}；也可以设置 YUNBASE_FUNCTIONS_ISOLATION=process，使用较弱的沙箱"
+        ));
     }
-    if !is_set("YUNBASE_FUNCTIONS_RUNTIME") && !layout.path().join(RUNTIME_FOLDER).exists() {
-        eprintln!(
+    if !is_set("YUNBASE_FUNCTIONS_RUNTIME") && !has_runtime(&runtime_directory(layout.path())) {
+        sayln!(
             "before the first function call, install its runtime: yunbase fn setup --target {}",
+            "部署云函数之前，请先安装运行时：yunbase fn setup --target {}",
             shell::word(&args.dir)
         );
     }
@@ -436,25 +493,33 @@ fn announce(layout: &Layout, json: &DevJson) {
         line(format_args!("{url}"));
     }
     if let Some(url) = json.http.first() {
-        eprintln!("console: {url}/console/");
+        sayln!("console: {url}/console/", "控制台：{url}/console/");
     }
     let Operator { username, password } = &json.operator;
-    eprintln!("console login: {username}, initial password {password}");
-    eprintln!(
-        "development sign-in is on: a Mini Program whose AppID is not configured signs in without WeChat"
+    sayln!(
+        "console login: {username}, initial password {password}",
+        "控制台账号：{username}，初始密码 {password}"
     );
-    eprintln!(
-        "environment `{}` is ready; keys and addresses: {}",
-        json.env,
-        layout.dev_json().display()
+    sayln!(
+        "development sign-in is on: a Mini Program whose AppID is not configured signs in without WeChat",
+        "已开启开发登录：未配置 AppID 的小程序无需经过微信即可登录"
     );
+    let (env, file) = (&json.env, layout.dev_json());
+    let file = file.display();
+    let ready = text!(
+        "environment `{env}` is ready; keys and addresses: {file}",
+        "环境 `{env}` 已就绪；密钥和地址见 {file}"
+    );
+    eprintln!("{}", ready.get(Language::of_markers()));
 }
 
 fn announce_lan(address: Ipv4Addr, port: u16) {
-    eprintln!(
-        "for a phone on this network, run: yunbase migrate DIR --url http://{address}:{port}"
+    sayln!(
+        "for a phone on this network, run: yunbase migrate DIR --url http://{address}:{port}",
+        "要用同一网络中的手机访问，请运行：yunbase migrate DIR --url http://{address}:{port}"
     );
-    print_warning(
+    print_warning(say!(
         "--lan: anybody who reaches this machine can sign in as any development user, and nothing is encrypted; use it only on a network that you trust, and without real data",
-    );
+        "--lan：能访问本机的人都可以登录为任意开发用户，且通信不加密；请只在可信的网络中使用，不要存放真实数据"
+    ));
 }

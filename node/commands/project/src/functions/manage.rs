@@ -199,6 +199,7 @@ fn read_secret(given: &str) -> Result<(String, String), CliError> {
     if value.is_empty() {
         return Err(CliError::usage(format!("secret `{name}` is empty")));
     }
+    yunbase_cli::warn_of_padding(value, name);
     Ok((name.to_owned(), value.to_owned()))
 }
 

@@ -10,6 +10,7 @@ use crate::deploy::{check_name, root_for_new};
 use yunbase_cli::exit::Exit;
 use yunbase_cli::failure::CliError;
 use yunbase_cli::output::{ChangeArgs, Printed, would};
+use yunbase_cli::{say, sayln};
 
 /// Version of the SDK that nodes have loaded already.
 const SDK_VERSION: &str = "^4.0.0";
@@ -92,7 +93,7 @@ impl NewArgs {
         if folder.exists() {
             return Err(CliError::new(
                 Exit::Conflict,
-                format!("{} already exists", folder.display()),
+                say!("{} already exists", "{} 已存在", folder.display()),
             ));
         }
         if change.dry_run {
@@ -114,10 +115,15 @@ impl NewArgs {
             ));
         }
         write(&folder, &files).map_err(|error| {
-            CliError::failed(format!("cannot write {}: {error}", folder.display()))
+            CliError::failed(say!(
+                "cannot write {}: {error}",
+                "无法写入 {}：{error}",
+                folder.display()
+            ))
         })?;
-        eprintln!(
+        sayln!(
             "deploy it with: yunbase fn deploy {}",
+            "部署命令：yunbase fn deploy {}",
             yunbase_cli::output::shell::word(&folder)
         );
         Ok(Printed::Value(

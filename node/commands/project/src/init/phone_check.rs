@@ -1,6 +1,7 @@
 //! `--phone-check`: adds to the sample what `yunbase migrate --phone-check` adds to a project.
 
 use serde_json::{Value, json};
+use yunbase_cli::language::Text;
 
 macro_rules! client_file {
     ($path:literal) => {
@@ -31,8 +32,10 @@ const FILES: [(&str, &str); 5] = [
     ),
 ];
 
-pub(super) const NEXT_STEP: &str =
-    "To check a phone, choose the compile mode yunbase-check, click Preview, and scan the code.";
+pub(super) static NEXT_STEP: Text = Text::fixed(
+    "To check a phone, choose the compile mode yunbase-check, click Preview, and scan the code.",
+    "要进行真机检查，请选择编译模式 yunbase-check，点击“预览”并扫码。",
+);
 
 /// Adds the page and its function to the sample's `files`, and declares them.
 pub(super) fn add(files: &mut Vec<(&'static str, String)>) -> serde_json::Result<()> {

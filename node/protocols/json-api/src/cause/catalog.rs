@@ -1,4 +1,8 @@
 //! The messages that have a kind. The console has a Chinese text for each kind, in `src/i18n/errors.zh.json`.
+//!
+//! The CLI, which must not link the server, compiles this file too. It may use only the standard library.
+
+use std::collections::BTreeMap;
 
 /// Kinds and their message templates; the first match counts. A kind and its parameter names are part of the API.
 #[rustfmt::skip]
@@ -138,3 +142,24 @@ pub(super) const TEMPLATES: &[(&str, &str)] = &[
     ("groups_limit", "the number of groups must be between 1 and {limit}, not {count}; a node holds at most {replicas} replicas, and one request adds at most {added} groups"),
     ("last_node", "node {node} is the last node of the cluster and cannot be removed"),
 ];
+
+/// The text of `message` for each `{name}` of `template`. A parameter ends at the first occurrence of the text that
+/// follows it, except for the last one, which takes all that remains.
+pub(super) fn parameters<'a>(
+    template: &'static str,
+    message: &'a str,
+) -> Option<BTreeMap<&'static str, &'a str>> {
+    let mut pieces = template.split('{').peekable();
+    let mut rest = message.strip_prefix(pieces.next()?)?;
+    let mut found = BTreeMap::new();
+    while let Some(piece) = pieces.next() {
+        let (name, after) = piece.split_once('}')?;
+        let (value, remaining) = match pieces.peek() {
+            Some(_) => rest.split_once(after)?,
+            None => (rest.strip_suffix(after)?, ""),
+        };
+        found.insert(name, value);
+        rest = remaining;
+    }
+    rest.is_empty().then_some(found)
+}

@@ -16,6 +16,7 @@ use crate::paths::canonical;
 use yunbase_base::functions::paths::bare;
 use yunbase_cli::exit::Exit;
 use yunbase_cli::failure::CliError;
+use yunbase_cli::say;
 
 /// How far above its functions folder a project's files are looked for.
 const LEVELS_MAX: usize = 3;
@@ -56,8 +57,9 @@ impl Files {
         };
         for name in cloudbaserc::UNREAD_FILES {
             if folder.join(name).is_file() {
-                let note = format!(
+                let note = say!(
                     "{name} is not read; put its settings in {}",
+                    "不会读取 {name}；请把其中的设置写入 {}",
                     cloudbaserc::FILE
                 );
                 files.notes.push(note);
@@ -190,8 +192,9 @@ impl Files {
                 ErrorKind::NotFound => Exit::NotFound,
                 _ => Exit::Failed,
             };
-            let message = format!(
+            let message = say!(
                 "cannot list {}: {error}; check `cloudfunctionRoot` in {WECHAT_FILE} or `functionRoot` in {}",
+                "无法列出 {}：{error}；请检查 {WECHAT_FILE} 的 `cloudfunctionRoot` 或 {} 的 `functionRoot`",
                 self.root.display(),
                 cloudbaserc::FILE
             );
@@ -201,8 +204,9 @@ impl Files {
         let own = Some(&self.root)
             .filter(|root| !is_app && (root.exists() || !(self.file.is_some() || has_others)));
         if own.is_none() && !has_others {
-            let note = format!(
-                "the project has no directory of functions; `cloudfunctionRoot` in {WECHAT_FILE} names it"
+            let note = say!(
+                "the project has no directory of functions; `cloudfunctionRoot` in {WECHAT_FILE} names it",
+                "项目没有云函数目录；该目录由 {WECHAT_FILE} 的 `cloudfunctionRoot` 指定"
             );
             let is_named = self
                 .file
@@ -250,8 +254,9 @@ impl Files {
             .flat_map(|file| &file.functions.0)
             .map(|(name, _)| name);
         let broken = |name: &String| {
-            let message = format!(
-                "{PROJECT_FILE} lists it in `functions`, but the project has no code for it; add the code, or remove the entry"
+            let message = say!(
+                "{PROJECT_FILE} lists it in `functions`, but the project has no code for it; add the code, or remove the entry",
+                "{PROJECT_FILE} 的 `functions` 列出了它，但项目中没有它的代码；请添加代码，或删除该项"
             );
             Broken::new(
                 name,
@@ -274,10 +279,12 @@ impl Files {
     pub(super) fn settings(&mut self, name: &str, folder: &Path) -> (Settings, Vec<CliError>) {
         let mut errors = Vec::new();
         let mut check = |result: Result<(), CliError>| errors.extend(result.err());
-        check(
-            check_name(name)
-                .map_err(|error| CliError::usage(format!("{error}; rename the directory"))),
-        );
+        check(check_name(name).map_err(|error| {
+            CliError::usage(say!(
+                "{error}; rename the directory",
+                "{error}；请重命名该目录"
+            ))
+        }));
         let mut settings = Settings::default();
         if let Some(own) = read(&folder.join(FUNCTION_FILE)).transpose() {
             let place = format!("{name}/{FUNCTION_FILE}");
@@ -337,8 +344,9 @@ impl Files {
         for name in self.cloudbase.entries.keys() {
             let folder = self.folder_of(name);
             if !folder.is_dir() {
-                self.notes.push(format!(
+                self.notes.push(say!(
                     "{file}: `{name}` has no directory {}",
+                    "{file}：`{name}` 的目录 {} 不存在",
                     folder.display()
                 ));
             }
@@ -346,7 +354,10 @@ impl Files {
         for (name, path) in &self.cloudbase.routes {
             if !self.folder_of(name).is_dir() {
                 let path = bare(path);
-                self.notes.push(format!("{file}: the route {path} is not served, because the project has no function `{name}`"));
+                self.notes.push(say!(
+                    "{file}: the route {path} is not served, because the project has no function `{name}`",
+                    "{file}：路由 {path} 不会生效，因为项目中没有云函数 `{name}`"
+                ));
             }
         }
         let aliases = self.file.iter().flat_map(|file| &file.aliases);
@@ -354,8 +365,9 @@ impl Files {
             && !id.is_empty()
             && aliases.chain([&self.env]).all(|name| name != id)
         {
-            self.notes.push(format!(
+            self.notes.push(say!(
                 "{file}: deploying to environment `{}`, not to `envId`; to keep the name `{id}` working, add it to `aliases` in {PROJECT_FILE}",
+                "{file}：部署目标是环境 `{}`，而不是 `envId`；要继续使用名称 `{id}`，请把它加入 {PROJECT_FILE} 的 `aliases`",
                 self.env
             ));
         }

@@ -1,4 +1,4 @@
-//! Finds the function runtime when `functions_runtime` is not set.
+//! Finds the function runtime of a node without `functions_runtime`, and that of a development cluster.
 //!
 //! A runtime in the data directory comes first, so that an operator can replace the one that the packages carry.
 
@@ -9,18 +9,22 @@ const IN_DATA_DIR: &str = "functions-runtime";
 const IN_INSTALLATION: &str = "lib/yunbase/functions-runtime";
 
 /// The directory that a node with this data directory uses. It may not exist yet.
-pub(super) fn default_directory(data_dir: &Path) -> PathBuf {
+pub fn runtime_directory(data_dir: &Path) -> PathBuf {
     choose(data_dir, std::env::current_exe().ok().as_deref())
 }
 
+/// Whether a runtime has been installed in `directory`.
+pub fn has_runtime(directory: &Path) -> bool {
+    directory.join("node_modules").is_dir()
+}
+
 fn choose(data_dir: &Path, program: Option<&Path>) -> PathBuf {
-    let is_installed = |directory: &Path| directory.join("node_modules").is_dir();
     let own = data_dir.join(IN_DATA_DIR);
     let packaged = program
         .and_then(|program| program.ancestors().nth(2))
         .map(|prefix| prefix.join(IN_INSTALLATION));
     match packaged {
-        Some(packaged) if !is_installed(&own) && is_installed(&packaged) => packaged,
+        Some(packaged) if !has_runtime(&own) && has_runtime(&packaged) => packaged,
         _ => own,
     }
 }
