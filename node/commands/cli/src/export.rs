@@ -403,7 +403,7 @@ impl Export<'_> {
                 .collect();
             let words = words.join(" ");
             self.progress.say(&format!(
-                "note: to keep the types, import this file with {words}"
+                "note: to keep the types in an empty collection, import this file with {words}"
             ));
         }
         self.documents += summary.documents;

@@ -14,6 +14,7 @@ mod pipeline;
 mod preview;
 mod room;
 mod rows;
+mod stored;
 
 use std::fs::File;
 use std::io::BufWriter;
@@ -44,6 +45,7 @@ use dump::{OpenPart, Part, Selection};
 use metadata::Wanted;
 use pipeline::{Import, read_ahead};
 use room::Room;
+use stored::Stored;
 
 /// What to do with a row whose `_id` exists already.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -301,7 +303,7 @@ impl ImportArgs {
     ) -> Result<(), CliError> {
         let name = part.path.display().to_string();
         let dry_run = import.report.dry_run;
-        let opened = self.open(part, import).await?;
+        let opened = self.open(client, part, import).await?;
         let wanted = self.wanted(part, &mut import.report);
         if !dry_run {
             for (collection, wanted) in &wanted {
@@ -358,16 +360,29 @@ impl ImportArgs {
     }
 
     /// Checks a part before anything of it is stored, and says how it is read.
-    async fn open(&self, part: &Part, import: &mut Import) -> Result<OpenPart, CliError> {
+    async fn open(
+        &self,
+        client: &Client,
+        part: &Part,
+        import: &mut Import,
+    ) -> Result<OpenPart, CliError> {
         let name = part.path.display().to_string();
         let place = Place {
             offset: import.checkpoint.offset,
             rows: import.checkpoint.rows,
         };
+        let collection = self
+            .collection
+            .as_deref()
+            .filter(|_| !import.checkpoint.began_untyped(&part.path));
+        let stored = collection.map(|name| Stored::new(client, name));
+        let destination = stored
+            .clone()
+            .map(|stored| stored.destination(self.conflict));
         let (part, options) = (part.clone(), self.options.clone());
         let previews = import.report.dry_run && self.dump.is_none();
         let opening = tokio::task::spawn_blocking(move || {
-            part.open(options, place).map(|mut opened| {
+            part.open(options, place, destination).map(|mut opened| {
                 let mut lines = Vec::new();
                 if let Some(findings) = opened.findings.as_ref().filter(|_| previews) {
                     (lines, opened.rows) = preview::first_documents(findings, opened.rows);
@@ -379,6 +394,9 @@ impl ImportArgs {
         let opened =
             opened.map_err(|error| CliError::failed(format!("reading failed: {error}")))?;
         let (opened, first_documents) = opened.map_err(|refusal| {
+            if let Some(cause) = stored.and_then(|stored| stored.cause(&refusal)) {
+                return cause;
+            }
             let is_limit = refusal.parameters.contains_key("limit_mib");
             let exit = if is_limit { Exit::Limit } else { Exit::Failed };
             CliError::new(exit, format!("cannot read {name}: {refusal}"))

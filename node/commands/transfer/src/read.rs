@@ -6,6 +6,7 @@
 pub mod bson_rows;
 mod convert;
 mod dates;
+mod destination;
 mod encoding;
 mod findings;
 mod finish;
@@ -28,6 +29,7 @@ use encoding_rs::UTF_8;
 
 pub use convert::Conversion;
 pub use dates::{DateOrder, Zone};
+pub use destination::{Collection, Destination, Existing, Page};
 pub use encoding::Encoding;
 pub use findings::{Column, Findings};
 pub use finish::Finisher;
@@ -35,7 +37,7 @@ pub use input::{Input, Position, Reader};
 pub use json::{JsonOptions, Layout, LongNumbers};
 pub use message::{Message, Refusal};
 pub use numbers::Decimal;
-pub use options::{FileFormat, Options, Separator, Spaces};
+pub use options::{FileFormat, Options, Reformatted, Separator, Spaces};
 pub use products::Product;
 pub use rows::{Place, Row, Rows};
 pub use types::FieldType;
@@ -47,6 +49,9 @@ use table::TablePlan;
 
 /// The largest row. A document of 16 MiB is at most about this long as text.
 pub const ROW_BYTES_MAX: usize = 48 << 20;
+
+/// The part of [`Plan::resume_key`] that says that a table is read against stored documents.
+pub const STORED_TYPES_KEY: &str = "the types of the collection";
 
 fn too_long() -> io::Error {
     let message = format!("a row is longer than {ROW_BYTES_MAX} bytes");
@@ -69,6 +74,15 @@ enum Content {
 
 /// Detects how `input` is written and checks it. Tables and JSON arrays are read to their end; JSON lines are sampled.
 pub fn inspect(input: Input, options: &Options) -> Result<Plan, Refusal> {
+    inspect_for(input, options, None)
+}
+
+/// Like [`inspect`], but the cells of a table keep the values and take the types that are stored in `destination`.
+pub fn inspect_for(
+    input: Input,
+    options: &Options,
+    destination: Option<Destination>,
+) -> Result<Plan, Refusal> {
     let (format, text) = signature::identify(input, options)?;
     let mut findings = Findings::new(format);
     if !matches!(format, FileFormat::Bson | FileFormat::Xlsx) {
@@ -88,7 +102,8 @@ pub fn inspect(input: Input, options: &Options) -> Result<Plan, Refusal> {
             Content::Json(inspect_json(&text, options, &mut findings)?)
         }
         FileFormat::Csv | FileFormat::Xlsx => {
-            Content::Table(Box::new(table::inspect(&text, options, &mut findings)?))
+            let table = table::inspect(&text, options, destination, &mut findings)?;
+            Content::Table(Box::new(table))
         }
     };
     let is_table = matches!(content, Content::Table(_));

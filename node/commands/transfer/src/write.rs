@@ -8,7 +8,7 @@ mod csv;
 mod messages;
 mod table;
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 mod xlsx;
 
 use std::fs::File;
@@ -22,7 +22,9 @@ use serde_json::Value;
 use yunbase_base::ejson::to_relaxed;
 
 use crate::read::Message;
+pub(crate) use cell::cell_text;
 use table::Table;
+pub(crate) use xlsx::ZONE_NAME;
 
 /// The most columns of a table. This is the limit of Excel.
 pub const COLUMNS_MAX: usize = 16_384;

@@ -113,6 +113,46 @@ for (const format of ['excel', 'xlsx']) {
   });
 }
 
+for (const policy of ['merge', 'replace']) {
+  test(`an edited export keeps its types with ${policy}`, async ({ page }, info) => {
+    const call = await apiOf();
+    const collection = await newCollection(call);
+    const item = (price: string) => ({
+      _id: { $numberInt: '1' },
+      price: { $numberDouble: price },
+      stock: { $numberLong: '5' },
+      at: { $date: { $numberLong: '1709620200123' } },
+      on: true,
+      pics: ['x'],
+      code: '007',
+      none: null,
+    });
+    await call('Data/Execute', { env, insert: { collection, documents: [item('12.5')] } });
+    await runCommands(info.outputPath(), {}, `yunbase db export ${collection} -f a.csv ${target}`);
+    const path = info.outputPath('a.csv');
+    await writeFile(path, (await readFile(path, 'utf8')).replace('12.5', '13.5').replace('007', '7'));
+    await signIn(page);
+    const dialog = await choose(page, collection, path);
+    await dialog.getByRole('combobox').filter({ hasText: 'Merge into' }).selectOption(policy);
+    await expect(dialog.getByRole('alert')).toContainText('column "code" has "7" for the stored "007"');
+    await dialog.getByText('Reading options').click();
+    await dialog.getByLabel('(--reformatted)').selectOption('keep');
+    await dialog.getByRole('button', { name: 'Import', exact: true }).click();
+    await expect(page.getByText('Imported 1, skipped 0, 0 with errors.')).toBeVisible();
+    await expectStored(call, collection, [item('13.5')]);
+  });
+}
+
+test('a table is not compared with a system collection', async ({ request }) => {
+  const { username, password } = await addOperator(await apiOf(), 'developer');
+  const base = `${cluster?.http[0]}/yunbase.v1`;
+  const signedIn = await request.post(`${base}.Operators/SignIn`, { data: { name: username, password } });
+  const headers = { authorization: `Bearer ${((await signedIn.json()) as { accessToken: string }).accessToken}` };
+  const params = { env, options: JSON.stringify({ collection: '_sys.users', conflict: 'merge' }) };
+  const response = await request.post(`${base}.Transfer/ReadFile`, { data: '_id,n\na,1\n', headers, params });
+  expect(await response.text()).toContain('reserved for the system');
+});
+
 test('the conversion endpoints need a role that may use the data', async ({ request }) => {
   const { username, password } = await addOperator(await apiOf(), 'viewer');
   const base = `${cluster?.http[0]}/yunbase.v1`;

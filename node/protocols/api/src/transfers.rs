@@ -1,19 +1,21 @@
 //! The HTTP endpoints through which the console uses the importer and the spreadsheet writer of `yunbase-transfer`.
 //!
-//! They only convert: `ReadFile` turns a file into documents, and `WriteFile` turns documents into a file. Neither reads
-//! nor changes the database.
+//! They only convert: `ReadFile` turns a file into documents, and `WriteFile` turns documents into a file. Neither changes
+//! the database.
 //!
 //! | module | purpose |
 //! |---|---|
 //! | `spool` | stores a request body in a temporary file |
 //! | `convert` | runs a conversion into a second temporary file, and sends that file |
 //! | `read_file`, `write_file` | the two conversions |
+//! | `stored` | reads the collection that a table is for |
 //! | `error` | error responses |
 
 mod convert;
 mod error;
 mod read_file;
 mod spool;
+mod stored;
 mod write_file;
 
 use std::path::PathBuf;
@@ -27,7 +29,8 @@ use axum::routing::post;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use tokio::sync::Semaphore;
-use yunbase_auth::grpc::Authenticator;
+use yunbase_auth::grpc::{Admitted, Authenticator};
+use yunbase_base::call::Execute;
 use yunbase_base::roles::Action;
 use yunbase_insight::Recorder;
 use yunbase_net::status::status_of;
@@ -53,6 +56,7 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 /// The state of the endpoints.
 pub struct Transfers {
     authenticator: Authenticator,
+    execute: Arc<dyn Execute>,
     spool: Spool,
 }
 
@@ -65,6 +69,7 @@ impl Transfers {
     /// Keeps temporary files in `folder`, and leaves `reserve_bytes` of the free space that `recorder` reports unused.
     pub fn new(
         authenticator: Authenticator,
+        execute: Arc<dyn Execute>,
         folder: PathBuf,
         recorder: Arc<Recorder>,
         reserve_bytes: u64,
@@ -77,6 +82,7 @@ impl Transfers {
         };
         Self {
             authenticator,
+            execute,
             spool,
         }
     }
@@ -89,16 +95,16 @@ impl Transfers {
             .with_state(Arc::new(self))
     }
 
-    /// Stores the body of a request whose caller may do `action`, and returns it with the query parameters.
+    /// Stores the body of a request whose caller may do `action`, and returns it with the query parameters and the caller.
     async fn accept<T: DeserializeOwned>(
         &self,
         request: Request,
         action: Action,
-    ) -> Result<(T, Upload), Error> {
+    ) -> Result<(T, Admitted, Upload), Error> {
         let (parts, mut body) = request.into_parts();
         let accepted = async {
-            let parameters = self.authorize(parts, action).await?;
-            Ok((parameters, self.spool.receive(&mut body).await?))
+            let (parameters, admitted) = self.authorize(parts, action).await?;
+            Ok((parameters, admitted, self.spool.receive(&mut body).await?))
         };
         let accepted = accepted.await;
         if accepted.is_err() {
@@ -111,14 +117,15 @@ impl Transfers {
         &self,
         parts: Parts,
         action: Action,
-    ) -> Result<T, Error> {
+    ) -> Result<(T, Admitted), Error> {
         let uri = parts.uri.clone();
         let Query(Environment { env }) = Query::try_from_uri(&uri).map_err(Error::invalid)?;
         let call = tonic::Request::from_http(Request::from_parts(parts, ()));
-        (self.authenticator)
+        let (admitted, _) = (self.authenticator)
             .authorize_in(&call, uri.path(), action, &env, status_of)
             .await?;
-        Ok(Query::try_from_uri(&uri).map_err(Error::invalid)?.0)
+        let Query(parameters) = Query::try_from_uri(&uri).map_err(Error::invalid)?;
+        Ok((parameters, admitted))
     }
 }
 

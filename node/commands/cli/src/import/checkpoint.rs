@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
+use yunbase_transfer::read::STORED_TYPES_KEY;
 
 use super::Report;
 use super::batch::Done;
@@ -117,6 +118,12 @@ impl Checkpoint {
         let has_begun = self.current == part || self.offset > 0;
         self.current = part;
         has_begun
+    }
+
+    /// Whether an earlier run has begun this file without stored types. Its own rows must not change how the rest is read.
+    pub(super) fn began_untyped(&self, part: &Path) -> bool {
+        let has_begun = self.current == part.display().to_string() || self.offset > 0;
+        has_begun && !self.reading.contains(STORED_TYPES_KEY)
     }
 
     /// Records how the file is read. Fails if an earlier run has read it differently, because rows would be lost or repeated.

@@ -5,7 +5,9 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use percent_encoding::percent_decode_str;
-use yunbase_transfer::read::{self, Findings, Finisher, Input, Options, Place, Position, Refusal};
+use yunbase_transfer::read::{
+    self, Destination, Findings, Finisher, Input, Options, Place, Position, Refusal,
+};
 
 use super::archive::{Blocks, Described, read_prelude};
 use super::metadata::{Metadata, stem};
@@ -79,7 +81,12 @@ impl Part {
     }
 
     /// Checks the part and opens it after `place`. This may read the whole file.
-    pub(super) fn open(&self, mut options: Options, place: Place) -> Result<OpenPart, Refusal> {
+    pub(super) fn open(
+        &self,
+        mut options: Options,
+        place: Place,
+        destination: Option<Destination>,
+    ) -> Result<OpenPart, Refusal> {
         let input = if self.is_stdin() {
             Input::stream(io::stdin())
         } else if self.path.is_file() {
@@ -101,7 +108,7 @@ impl Part {
         }
         let collection = self.targets[0].name.clone();
         options.collection = Some(collection.to_string());
-        let plan = read::inspect(input, &options)?;
+        let plan = read::inspect_for(input, &options, destination)?;
         let rows = plan.rows(place)?;
         Ok(OpenPart {
             position: rows.position(),

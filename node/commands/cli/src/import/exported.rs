@@ -38,7 +38,7 @@ impl ImportArgs {
 pub fn read_documents(file: &Path, visit: &mut dyn FnMut(&Document)) -> Result<(), CliError> {
     let mut read = || -> Result<(), Refusal> {
         let part = Part::file(file, "", false)?;
-        for row in part.open(Options::default(), Place::default())?.rows {
+        for row in part.open(Options::default(), Place::default(), None)?.rows {
             if let Ok(bytes) = row?.document
                 && let Ok(document) = Document::from_reader(&*bytes)
             {

@@ -388,3 +388,64 @@ async fn an_interrupted_archive_goes_on() {
         }
     }
 }
+
+#[tokio::test]
+async fn a_table_keeps_the_types_of_the_collection_in_every_conflict_mode() {
+    let item = |id: &str, price: f64| doc! {"_id": id, "price": price, "stock": 5, "on": true, "pics": ["x"]};
+    let row = |id: &str, price: &str| format!("{id},{price},5,TRUE,\"[\"\"x\"\"]\"\n");
+    let table = |price| {
+        format!(
+            "_id,price,stock,on,pics\n{}{}",
+            row("a", "13"),
+            row("b", price)
+        )
+    };
+    for (mode, price) in [
+        ("merge", 13.0),
+        ("replace", 13.0),
+        ("skip", 12.5),
+        ("fail", 12.5),
+    ] {
+        let (fake, flags) = (Fake::start(1).await, ["--conflict", mode]);
+        let stored = r#"{"_id":"a","price":12.5,"stock":5,"on":true,"pics":["x"]}"#;
+        import(&fake, stored, &[]).await.unwrap();
+        let error = import(&fake, &table("free"), &flags).await.unwrap_err();
+        assert!(
+            error.message.contains("line 3: column \"price\""),
+            "{error}"
+        );
+        assert_eq!(fake.store().documents("c"), [item("a", 12.5)]);
+        import(&fake, &table("2"), &flags).await.unwrap();
+        assert_eq!(
+            fake.store().documents("c"),
+            [item("a", price), item("b", 2.0)],
+            "{mode}"
+        );
+    }
+}
+
+#[tokio::test]
+async fn a_resumed_table_is_read_as_in_its_first_run() {
+    for (is_empty, last) in [
+        (true, doc! {"_id": "c", "n": "3"}),
+        (false, doc! {"_id": "c", "n": 3}),
+    ] {
+        let (fake, folder) = (Fake::start(1).await, tempfile::tempdir().unwrap());
+        if !is_empty {
+            import(&fake, r#"{"_id":"a","n":1}"#, &[]).await.unwrap();
+        }
+        let (file, checkpoint) = (
+            folder.path().join("a.csv"),
+            folder.path().join("checkpoint"),
+        );
+        std::fs::write(&file, "_id,n\nb,2\nc,3\n").unwrap();
+        for limit in ["1", "2"] {
+            let args = args(
+                &file,
+                &["--resume", checkpoint.to_str().unwrap(), "--limit", limit],
+            );
+            args.run(&Environment::of_fake(&fake), false).await.unwrap();
+        }
+        assert_eq!(fake.store().documents("c").last(), Some(&last));
+    }
+}

@@ -10,8 +10,8 @@ use serde::Deserialize;
 use super::Options;
 use super::numbers::split_digits;
 
-const EPOCH: DateTime = DateTime::constant(1970, 1, 1, 0, 0, 0, 0);
-const MONTHS: [&str; 12] = [
+pub(super) const EPOCH: DateTime = DateTime::constant(1970, 1, 1, 0, 0, 0, 0);
+pub(super) const MONTHS: [&str; 12] = [
     "january",
     "february",
     "march",

@@ -41,7 +41,7 @@ pub struct Findings {
 pub struct Column {
     /// The name, as `--types` accepts it.
     pub name: String,
-    /// A type of `--types`, or `number` for integers and doubles, or `mixed` for workbook cells of several types.
+    /// A type of `--types`, or `number` for integers and doubles, or `mixed` for values of several types.
     #[serde(rename = "type")]
     pub kind: &'static str,
 }
@@ -68,8 +68,8 @@ impl Findings {
     /// Records that dates depend on the time zone.
     pub(super) fn use_zone(&mut self, options: &Options) {
         let zone = Zone::of(options).name();
-        self.timezone = Some(zone.clone());
-        if options.timezone.is_none() {
+        let is_new = self.timezone.replace(zone.clone()).as_ref() != Some(&zone);
+        if is_new && options.timezone.is_none() {
             self.notes.push(message!(
                 "timezone_assumed",
                 "dates without an offset are read in this machine's time zone, {zone}; use --timezone to override",

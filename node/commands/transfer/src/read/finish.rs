@@ -39,6 +39,14 @@ impl Finisher {
         self.types.clear();
     }
 
+    /// A finisher for rows that have their `_id` already.
+    pub(super) fn without_id_field(&self) -> Self {
+        Self {
+            id_field: None,
+            ..self.clone()
+        }
+    }
+
     /// The bytes to store, and the approximate size of their `_id`. `is_checked` says that `bytes` are well formed and have
     /// only supported types.
     pub fn finish(

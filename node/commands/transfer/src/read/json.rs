@@ -17,7 +17,7 @@ mod transcode;
 
 use std::io::{self, BufRead};
 
-use bson::Document;
+use bson::{Bson, Document};
 use clap::{Args, ValueEnum};
 use serde::{Deserialize, Serialize};
 
@@ -26,6 +26,7 @@ use cursor::{Cursor, Entry};
 pub(super) use detect::inspect;
 pub(super) use extended::date;
 use messages::Message;
+pub(super) use numbers::loses_digits;
 use sequence::Sequence;
 use transcode::Dialect;
 pub(super) use transcode::Transcoded;
@@ -77,6 +78,16 @@ pub struct JsonOptions {
     /// What to do with a JSON number that would lose digits
     #[arg(long, value_enum, default_value_t)]
     pub long_numbers: LongNumbers,
+    /// If a JSON object repeats a key, keep the last value, as JSON.parse does, instead of rejecting the row
+    #[arg(long)]
+    pub keep_last_key: bool,
+}
+
+/// The object, array or quoted string in a cell, unless reading it as Extended JSON would lose anything.
+pub(super) fn cell(text: &str) -> Option<Bson> {
+    let text = Some(text.trim()).filter(|text| text.starts_with(['{', '[', '"']))?;
+    let value = rewrite::parse(text.as_bytes(), Dialect::default()).ok()?;
+    extended::to_bson(value, Dialect::default()).ok()
 }
 
 /// Whether text that starts with `beginning` is JSON, possibly after comments or a Markdown code fence.
@@ -112,6 +123,7 @@ pub(super) struct JsonPlan {
     pub(super) start: u64,
     pub(super) notes: Vec<Message>,
     long_numbers: LongNumbers,
+    keep_last_key: bool,
 }
 
 impl JsonPlan {
@@ -126,6 +138,7 @@ impl JsonPlan {
             product: self.product,
             dialect: Dialect {
                 long_numbers: self.long_numbers,
+                keep_last_key: self.keep_last_key,
                 legacy_regex: self.product == Some(Product::Mongodb),
             },
             seen: Seen::default(),

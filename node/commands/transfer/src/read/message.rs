@@ -40,6 +40,12 @@ impl Message {
         self.parameters.insert(name.to_owned(), value.into());
         self
     }
+
+    /// Says on which line of the file the fault is.
+    pub(super) fn at_line(mut self, line: u64) -> Self {
+        self.message = format!("line {line}: {}", self.message);
+        self.with("line", line)
+    }
 }
 
 impl fmt::Display for Message {

@@ -144,3 +144,8 @@ pub(super) fn exact_integer(number: f64) -> Option<i64> {
 pub(super) fn narrowed(integer: i64) -> Bson {
     i32::try_from(integer).map_or(Bson::Int64(integer), Bson::Int32)
 }
+
+/// The value of a number cell: an integer if it is whole.
+pub(super) fn of_cell(number: f64) -> Bson {
+    exact_integer(number).map_or(Bson::Double(number), narrowed)
+}

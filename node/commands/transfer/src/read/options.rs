@@ -34,6 +34,16 @@ pub enum Spaces {
     Skip,
 }
 
+/// What to do with a cell that looks like its stored value after a spreadsheet has saved it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Reformatted {
+    /// Keep the stored value
+    Keep,
+    /// Store the cell as an edit
+    Import,
+}
+
 /// The character between the cells of a CSV row.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(try_from = "String")]
@@ -113,9 +123,12 @@ pub struct Options {
     /// Import columns of dates as dates instead of as strings
     #[arg(long)]
     pub infer_dates: bool,
-    /// Read fields as string, int, double, bool, date, objectid or json, for example `geo.lat:double,born:date`
+    /// Read fields as string, int, double, bool, date, objectid or json, for example `geo.lat:double,born:date` [default: for a table, the types in the collection]
     #[arg(long, value_name = "FIELD:TYPE,...", value_delimiter = ',')]
     pub types: Vec<FieldType>,
+    /// What to do with cells that a spreadsheet may have changed, such as 7 for a stored "007" [default: stop if unclear]
+    #[arg(long, value_enum)]
+    pub reformatted: Option<Reformatted>,
     /// Time zone of dates without an offset, such as Asia/Shanghai or +08:00 [default: this machine's]
     #[arg(long, value_name = "ZONE", allow_hyphen_values = true)]
     pub timezone: Option<Zone>,

@@ -1,7 +1,7 @@
 //! Reads CSV and workbooks: rows of cells under column names.
 //!
 //! [`inspect`] reads the whole table once to check it and to choose the type of each column. [`TablePlan::rows`] reads it
-//! again to produce the documents.
+//! again to produce the documents. If the destination has documents, `stored` decides the values and types instead.
 
 mod delimited;
 mod dialect;
@@ -13,17 +13,22 @@ mod names;
 mod record;
 mod shape;
 mod sheet;
+mod stored;
 mod survey;
 #[cfg(test)]
 mod tests;
 mod workbook;
 
 use std::collections::VecDeque;
+use std::sync::Arc;
 
 use super::input::Text;
 use super::rows::TEXT_BYTES_MAX;
 use super::types::{Style, Type};
-use super::{Column, FileFormat, Findings, Finisher, Message, Options, Reader, Refusal, Row};
+use super::{
+    Column, Destination, FileFormat, Findings, Finisher, Message, Options, Reader, Refusal, Row,
+    STORED_TYPES_KEY,
+};
 use delimited::{Delimited, Dialect};
 use encode::{ELEMENT_BYTES, Encoder};
 use header::{Header, SAMPLE_ROWS};
@@ -32,6 +37,7 @@ use names::Field;
 use record::{Cell, Record};
 use shape::Shape;
 use sheet::Sheet;
+use stored::{Matcher, Pairs, Sample};
 use survey::{Context, Reading, Survey};
 
 /// The header is looked for in at most this much text.
@@ -85,7 +91,7 @@ impl Records {
 }
 
 /// How to read a table that has been checked.
-#[derive(Debug, Clone)]
+#[derive(Clone)]
 pub(super) struct TablePlan {
     origin: Origin,
     /// The line of the header, or 0, and the line of the last row of data.
@@ -96,6 +102,8 @@ pub(super) struct TablePlan {
     readings: Vec<Reading>,
     /// With `--fill-merged`, a filler that has not seen any row.
     filler: Option<Filler>,
+    /// Set if the destination has documents.
+    matcher: Option<Arc<Matcher>>,
 }
 
 /// Where the column names are.
@@ -124,6 +132,7 @@ impl Located {
 pub(super) fn inspect(
     text: &Text,
     options: &Options,
+    destination: Option<Destination>,
     findings: &mut Findings,
 ) -> Result<TablePlan, Refusal> {
     let origin = if findings.format == FileFormat::Xlsx {
@@ -166,15 +175,39 @@ pub(super) fn inspect(
     }
     context.decimal = unanimous(surveys.iter().filter_map(Survey::decimal));
     context.order = unanimous(surveys.iter().filter_map(Survey::order));
-    Ok(TablePlan {
+    let mut plan = TablePlan {
         origin,
         header_line: header.line,
         last_line: last.line,
         has_title: header.has_title,
         root,
-        readings: readings(&surveys, &context, findings)?,
+        readings: Vec::new(),
         filler,
-    })
+        matcher: None,
+    };
+    if let Some(sample) = destination.map(Sample::read).transpose()?.flatten() {
+        plan.root = names::tree(&sample.field_names(&names), options.flat_names)?;
+        let zone = match plan.origin {
+            Origin::Sheet(_) => workbook::exported_zone(&text.input)?,
+            Origin::Csv(_) => None,
+        };
+        let matcher = sample.learn(
+            plan.records(text, 0)?,
+            &surveys,
+            zone.as_ref(),
+            &context,
+            findings,
+        )?;
+        for column in (0..names.len()).filter(|column| matcher.is_typed(*column)) {
+            surveys[column].forget_types();
+        }
+        plan.matcher = Some(Arc::new(matcher));
+    }
+    plan.readings = readings(&surveys, &context, findings)?;
+    if let Some(matcher) = &plan.matcher {
+        matcher.check(plan.records(text, 0)?, names.len(), findings)?;
+    }
+    Ok(plan)
 }
 
 fn locate_header(
@@ -325,17 +358,27 @@ impl TablePlan {
             }
         }
         parts.extend((self.has_title).then(|| format!("header on line {}", self.header_line)));
+        parts.extend(self.matcher.as_ref().map(|_| STORED_TYPES_KEY.to_owned()));
         parts
+    }
+
+    fn records(&self, text: &Text, offset: u64) -> Result<DataRecords, Refusal> {
+        Ok(DataRecords {
+            records: self.origin.open(text)?.filled_by(self.filler.as_ref()),
+            header_line: self.header_line,
+            last_line: self.last_line,
+            offset,
+            number: 0,
+        })
     }
 
     /// The rows that start at or after `offset`. Earlier rows are read and skipped, which restores line and row numbers.
     pub(super) fn rows(&self, text: &Text, offset: u64) -> Result<TableRows, Refusal> {
         let names = self.readings.iter().map(|reading| reading.name.len());
         Ok(TableRows {
-            records: self.origin.open(text)?.filled_by(self.filler.as_ref()),
+            records: self.records(text, offset)?,
             record: Record::default(),
-            offset,
-            number: 0,
+            pairs: Pairs::default(),
             overhead_bytes: names.map(|bytes| bytes + ELEMENT_BYTES).sum(),
             has_json: (self.readings.iter()).any(|reading| reading.wanted == Some(Type::Json)),
             plan: self.clone(),
@@ -343,13 +386,36 @@ impl TablePlan {
     }
 }
 
+/// Reads the records that have data and start at or after `offset`.
+struct DataRecords {
+    records: Records,
+    header_line: u64,
+    last_line: u64,
+    offset: u64,
+    /// The row number of the last record.
+    number: u64,
+}
+
+impl DataRecords {
+    fn read(&mut self, record: &mut Record) -> Result<bool, Refusal> {
+        while self.records.read(record)? && record.line <= self.last_line {
+            if record.line > self.header_line {
+                self.number += 1;
+                if !record.is_blank && record.start >= self.offset {
+                    return Ok(true);
+                }
+            }
+        }
+        Ok(false)
+    }
+}
+
 /// Reads the rows of a table as documents.
 pub(super) struct TableRows {
     plan: TablePlan,
-    records: Records,
+    records: DataRecords,
     record: Record,
-    offset: u64,
-    number: u64,
+    pairs: Pairs,
     /// What a document takes besides the text of its cells.
     overhead_bytes: usize,
     /// A JSON cell can hold a type that the database does not support.
@@ -358,33 +424,45 @@ pub(super) struct TableRows {
 
 impl TableRows {
     pub(super) fn read(&mut self, finisher: &Finisher) -> Result<Option<Row>, Refusal> {
-        loop {
-            if !self.records.read(&mut self.record)? || self.record.line > self.plan.last_line {
+        let (number, finished) = if let Some(matcher) = &self.plan.matcher {
+            let Some(pair) = self.pairs.next(&mut self.records, matcher)? else {
                 return Ok(None);
-            }
-            if self.record.line > self.plan.header_line {
-                self.number += 1;
-                if !self.record.is_blank && self.record.start >= self.offset {
-                    break;
-                }
-            }
-        }
-        let finished = (self.encode()).and_then(|bytes| finisher.finish(bytes, !self.has_json));
+            };
+            let encoded = self
+                .check_width(&pair.record)
+                .and_then(|()| matcher.encode(&pair, &self.plan));
+            let finished = encoded.and_then(|(bytes, has_id)| match has_id {
+                true => finisher.without_id_field().finish(bytes, false),
+                false => finisher.finish(bytes, false),
+            });
+            self.record = pair.record;
+            (pair.number, finished)
+        } else if self.records.read(&mut self.record)? {
+            let finished = (self.encode()).and_then(|bytes| finisher.finish(bytes, !self.has_json));
+            (self.records.number, finished)
+        } else {
+            return Ok(None);
+        };
         let separator = char::from(self.plan.origin.separator().unwrap_or(b','));
         let shown = || self.record.shown(separator, TEXT_BYTES_MAX);
         Ok(Some(Row {
             line: Some(self.record.line),
             end_offset: self.record.end,
-            ..Row::new(self.number, finished, shown)
+            ..Row::new(number, finished, shown)
         }))
+    }
+
+    fn check_width(&self, record: &Record) -> Result<(), Message> {
+        let columns = self.plan.readings.len();
+        if !shape::fits(record, columns) {
+            return Err(messages::too_many_cells(record.cells.len(), columns));
+        }
+        Ok(())
     }
 
     fn encode(&self) -> Result<Vec<u8>, Message> {
         let (record, readings) = (&self.record, self.plan.readings.as_slice());
-        let (cells, columns) = (record.cells.len(), readings.len());
-        if !shape::fits(record, columns) {
-            return Err(messages::too_many_cells(cells, columns));
-        }
+        self.check_width(record)?;
         // A row of a wide table may fill only a few columns.
         let overhead_bytes = self.overhead_bytes.min(record.text.len() * 4 + 256);
         let mut encoder = Encoder {

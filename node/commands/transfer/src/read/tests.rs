@@ -9,9 +9,9 @@ use encoding_rs::{BIG5, GB18030, WINDOWS_1252};
 use super::*;
 
 #[derive(Parser)]
-struct Flags {
+pub(super) struct Flags {
     #[command(flatten)]
-    options: Options,
+    pub(super) options: Options,
 }
 
 /// A file as the importer reads it.

@@ -72,6 +72,10 @@ impl Classes {
         }
     }
 
+    pub(super) fn is_only_text(&self) -> bool {
+        self.has_text && !self.is_mixed
+    }
+
     /// Whether the column has values that a CSV import reads as text although they are not.
     pub(super) fn loses_types(&self, precision: Precision) -> bool {
         self.is_mixed && self.column_type(precision) == Type::Text
@@ -91,4 +95,9 @@ pub(super) fn text(value: &Bson, column: Type, precision: Precision) -> Cow<'_, 
         }
         _ => json().into(),
     }
+}
+
+/// The text of `value` in a relaxed export, unless its whole column is Extended JSON.
+pub(crate) fn cell_text(value: &Bson) -> Cow<'_, str> {
+    text(value, Type::Text, Precision::Relaxed)
 }

@@ -86,17 +86,17 @@ impl Loss {
         let (code, what, remedy) = match self {
             Self::Null => (
                 "export_nulls",
-                "null is written as an empty cell and is imported as a missing field",
+                "null is written as an empty cell and is imported into another collection as a missing field",
                 "use --precision canonical or JSON lines to keep it",
             ),
             Self::MixedTypes => (
                 "export_mixed_types",
-                "values that share a column with text are imported as text",
+                "values that share a column with text are imported into an empty collection as text",
                 "use --precision canonical or JSON lines to keep their types",
             ),
             Self::EmptyText => (
                 "export_empty_text",
-                "empty text is written as an empty cell and is imported as a missing field",
+                "empty text is written as an empty cell and is imported into another collection as a missing field",
                 "use --precision canonical, CSV or JSON lines to keep it",
             ),
             Self::Digits => (

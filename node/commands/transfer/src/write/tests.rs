@@ -19,7 +19,7 @@ struct Flags {
     options: read::Options,
 }
 
-fn options(format: Format) -> Options {
+pub(crate) fn options(format: Format) -> Options {
     Options {
         format,
         timezone: Some("Europe/Berlin".to_owned()),
@@ -27,7 +27,10 @@ fn options(format: Format) -> Options {
     }
 }
 
-fn export(documents: &[Document], options: &Options) -> Result<(Vec<u8>, Summary), Error> {
+pub(crate) fn export(
+    documents: &[Document],
+    options: &Options,
+) -> Result<(Vec<u8>, Summary), Error> {
     let (mut writer, mut out) = (Writer::new(options)?, Vec::new());
     for document in documents {
         writer.write(&mut out, &document.to_vec().unwrap())?;
@@ -51,7 +54,7 @@ fn round_trip(documents: &[Document], options: &Options) -> Result<Vec<Document>
         .collect()
 }
 
-const NAMES: [&str; 9] = [
+pub(crate) const NAMES: [&str; 9] = [
     "name",
     "姓名",
     "phone",
@@ -91,7 +94,7 @@ const PIECES: [&str; 24] = [
 /// Relaxed mode preserves the kinds of value below this number.
 const KINDS: u8 = 10;
 
-fn value(rng: &mut StdRng, kind: u8) -> Bson {
+pub(crate) fn value(rng: &mut StdRng, kind: u8) -> Bson {
     match kind {
         0 | 1 => (0..rng.random_range(1..6))
             .map(|_| *PIECES.choose(rng).unwrap())
@@ -120,7 +123,7 @@ fn value(rng: &mut StdRng, kind: u8) -> Bson {
     }
 }
 
-fn any_value(rng: &mut StdRng, kinds: u8) -> Bson {
+pub(crate) fn any_value(rng: &mut StdRng, kinds: u8) -> Bson {
     let kind = rng.random_range(0..kinds);
     value(rng, kind)
 }

@@ -16,6 +16,8 @@ use super::cell::{self, Type};
 use super::table::{Column, Row, Rows};
 use super::{Error, Options, Precision, XLSX_CELL_CHARS_MAX, messages};
 
+/// The defined name that holds the time zone of the date cells. Spreadsheets keep it when they save the workbook.
+pub(crate) const ZONE_NAME: &str = "yunbase_timezone";
 /// The significant digits that Excel shows and keeps when a cell is edited.
 pub(super) const DIGITS_MAX: u32 = 15;
 /// The magnitudes that Excel accepts, apart from zero.
@@ -106,6 +108,10 @@ pub(super) fn write(
             sheet.write_row(number, &row?)?;
         }
         let written = sheet.written;
+        if written.has_dates {
+            let formula = format!("=\"{}\"", zone.name);
+            workbook.define_name(ZONE_NAME, &formula).map_err(failed)?;
+        }
         workbook.use_zip_large_file(written.xml_bytes > ZIP_BYTES_MAX);
         workbook.save_to_writer(out).map_err(failed)?;
         Ok(written)
@@ -136,6 +142,12 @@ impl Sheet<'_> {
             let is_date = column.classes.column_type(self.precision) == Type::Date;
             let width = if is_date { DATE_WIDTH } else { WIDTH };
             self.cells.set_column_width(at, width).map_err(failed)?;
+            // What is typed into an empty cell or a new row then keeps its leading zeros.
+            if column.classes.is_only_text() {
+                self.cells
+                    .set_column_format(at, &self.text)
+                    .map_err(failed)?;
+            }
             if let Some(length) = excess_length(&column.name) {
                 let message = messages::cell_too_long(&column.name, 1, None, length);
                 return Err(Error::Limit(message));

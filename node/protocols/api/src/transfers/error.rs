@@ -40,7 +40,7 @@ pub(super) enum Limit {
 }
 
 impl Limit {
-    fn refusal(self) -> Message {
+    pub(super) fn refusal(self) -> Message {
         let message = |code| Message::new(code, self.to_string());
         match self {
             Self::Size => message("transfer_too_large").with("limit_mib", FILE_BYTES_MAX >> 20),

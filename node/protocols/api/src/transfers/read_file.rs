@@ -9,15 +9,19 @@ use axum::response::Response;
 use bson::RawDocument;
 use serde::Deserialize;
 use serde_json::json;
+use tokio::runtime::Handle;
 use yunbase_base::ejson::{Dialect, write_document};
-use yunbase_base::roles::Action;
-use yunbase_transfer::read::{Input, Message, Options, Place, inspect};
+use yunbase_base::roles::{self, Action};
+use yunbase_net::status::status_of;
+use yunbase_transfer::read::{Destination, Existing, Input, Message, Options, Place, inspect_for};
 
 use super::error::Error;
+use super::stored::Stored;
 use super::{Transfers, convert, parse_options};
 
 #[derive(Deserialize)]
 struct Parameters {
+    env: String,
     /// The file name.
     #[serde(default)]
     name: String,
@@ -26,18 +30,59 @@ struct Parameters {
     limit: Option<usize>,
 }
 
+/// The options that say where the rows will be written.
+#[derive(Deserialize)]
+struct Target {
+    collection: Option<String>,
+    conflict: Option<Existing>,
+}
+
 pub(super) async fn respond(
     State(transfers): State<Arc<Transfers>>,
     request: Request,
 ) -> Result<Response, Error> {
-    let (parameters, upload) = transfers.accept(request, Action::DataWrite).await?;
+    let (parameters, admitted, upload) = transfers
+        .accept::<Parameters>(request, Action::DataWrite)
+        .await?;
+    let Target {
+        collection,
+        conflict,
+    } = parse_options(parameters.options.as_deref())?;
+    let caller = Arc::new(admitted.caller);
+    let mut destination = None;
+    if let Some((collection, existing)) = collection.zip(conflict) {
+        let allowed =
+            (admitted.access).check(Action::DataRead, roles::Place::Environment(&parameters.env));
+        allowed.map_err(|failure| status_of(failure, ""))?;
+        let collection = Arc::new(Stored {
+            execute: transfers.execute.clone(),
+            runtime: Handle::current(),
+            caller: Arc::downgrade(&caller),
+            env: parameters.env.clone(),
+            collection,
+            deadline: upload.deadline,
+        });
+        destination = Some(Destination {
+            collection,
+            existing,
+        });
+    }
     let spool = transfers.spool.clone();
-    convert::respond(spool, upload, move |file, out| read(file, &parameters, out)).await
+    convert::respond(spool, upload, move |file, out| {
+        read(file, &parameters, destination, out)
+    })
+    .await
 }
 
-fn read(file: File, parameters: &Parameters, out: &mut impl Write) -> Result<(), Error> {
+fn read(
+    file: File,
+    parameters: &Parameters,
+    destination: Option<Destination>,
+    out: &mut impl Write,
+) -> Result<(), Error> {
     let options: Options = parse_options(parameters.options.as_deref())?;
-    let plan = inspect(Input::opened(file)?.named(&parameters.name), &options)?;
+    let input = Input::opened(file)?.named(&parameters.name);
+    let plan = inspect_for(input, &options, destination)?;
     writeln!(out, "{}", json!({"findings": plan.findings()}))?;
     let mut text = String::new();
     for row in plan

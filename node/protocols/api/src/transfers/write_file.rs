@@ -26,7 +26,7 @@ pub(super) async fn respond(
     State(transfers): State<Arc<Transfers>>,
     request: Request,
 ) -> Result<Response, Error> {
-    let (Parameters { options }, upload) = transfers.accept(request, Action::DataRead).await?;
+    let (Parameters { options }, _, upload) = transfers.accept(request, Action::DataRead).await?;
     let spool = transfers.spool.clone();
     let options = Options {
         temporary_directory: Some(spool.folder.clone()),

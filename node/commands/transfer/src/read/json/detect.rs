@@ -86,6 +86,7 @@ impl<R: BufRead> Inspection<'_, R> {
             start,
             notes: Vec::new(),
             long_numbers: self.options.long_numbers,
+            keep_last_key: self.options.keep_last_key,
         }
     }
 

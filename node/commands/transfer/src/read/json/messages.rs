@@ -144,7 +144,7 @@ pub(super) fn duplicate_key(key: &str) -> Message {
     let key = excerpt(key);
     message!(
         "json_duplicate_key",
-        "has the key {key:?} twice in one object; remove or rename one",
+        "has the key {key:?} twice in one object; remove or rename one, or keep the last value with `yunbase db import --keep-last-key`",
         key
     )
 }

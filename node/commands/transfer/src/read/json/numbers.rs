@@ -36,7 +36,7 @@ pub(super) fn is_long_integer(number: &str) -> bool {
 }
 
 /// Whether `number` is neither a 64-bit integer nor a way to print a double.
-pub(super) fn loses_digits(number: &str) -> bool {
+pub(in crate::read) fn loses_digits(number: &str) -> bool {
     if number.parse::<i64>().is_ok() {
         return false;
     }

@@ -27,7 +27,7 @@ pub(super) fn parse(text: &[u8], dialect: Dialect) -> Result<Value, Message> {
     let text = well_formed(&text);
     let duplicate = Cell::new(None);
     let mut json = serde_json::Deserializer::from_str(&text);
-    let value = Strict(&duplicate).deserialize(&mut json);
+    let value = Strict((!dialect.keep_last_key).then_some(&duplicate)).deserialize(&mut json);
     value
         .and_then(|value| json.end().map(|()| value))
         .map_err(|error| match duplicate.take() {
@@ -121,9 +121,9 @@ fn constructor(name: &str, argument: &str) -> Option<Value> {
     Some(json!({key: argument.trim().trim_matches(['"', '\''])}))
 }
 
-/// Builds a JSON value. It fails at a duplicate key, which it leaves in the cell.
+/// Builds a JSON value. It fails at a duplicate key, which it leaves in the cell. Without a cell, the last value counts.
 #[derive(Clone, Copy)]
-pub(super) struct Strict<'a>(pub(super) &'a Cell<Option<String>>);
+pub(super) struct Strict<'a>(pub(super) Option<&'a Cell<Option<String>>>);
 
 impl Strict<'_> {
     /// Adds the remaining members of an object to `object`.
@@ -133,8 +133,8 @@ impl Strict<'_> {
         mut members: A,
     ) -> Result<Value, A::Error> {
         while let Some(key) = members.next_key::<String>()? {
-            if object.contains_key(&key) {
-                self.0.set(Some(key));
+            if let Some(duplicate) = self.0.filter(|_| object.contains_key(&key)) {
+                duplicate.set(Some(key));
                 return Err(A::Error::custom("duplicate key"));
             }
             object.insert(key, members.next_value_seed(self)?);

@@ -357,3 +357,17 @@ fn random_text_never_panics() {
         }
     }
 }
+
+#[test]
+fn an_option_keeps_the_last_value_of_a_repeated_key() {
+    let row =
+        r#"{"_id":"7","n":1,"land":{"a":1,"b":0,"a":2},"n":{"$numberInt":"2","$numberInt":"3"}}"#;
+    for text in [row.to_owned(), format!("{row}\n{row}"), format!("[{row}]")] {
+        let read = |flags| crate::read::tests::import(&text, flags).rows.remove(0);
+        assert!(read("").unwrap_err().message.contains("--keep-last-key"));
+        assert_eq!(
+            read("--keep-last-key"),
+            Ok(doc! {"_id": "7", "n": 3, "land": {"a": 2, "b": 0}})
+        );
+    }
+}

@@ -21,6 +21,7 @@ const NAMES_MAX: usize = 64;
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Dialect {
     pub(super) long_numbers: LongNumbers,
+    pub(super) keep_last_key: bool,
     /// `{"$regex": ..., "$options": ...}` is a regular expression.
     pub(super) legacy_regex: bool,
 }
@@ -248,7 +249,7 @@ fn dollar_object<'de, A: MapAccess<'de>>(
     mut members: A,
 ) -> Result<u8, A::Error> {
     let duplicate = Cell::new(None);
-    let strict = Strict(&duplicate);
+    let strict = Strict(Some(&duplicate));
     let mut object = serde_json::Map::new();
     object.insert(name, members.next_value_seed(strict)?);
     let object = strict.members(object, members)?;

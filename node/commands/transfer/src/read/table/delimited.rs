@@ -164,7 +164,7 @@ fn quoted<'a>(raw: &[u8], field: &'a str, line: u64) -> Result<(usize, &'a str),
     }
 }
 
-fn is_guarded(text: &str) -> bool {
+pub(super) fn is_guarded(text: &str) -> bool {
     text.starts_with('\'')
         && (text.trim_start_matches('\'')).starts_with(['=', '+', '-', '@', '\t', '\r'])
 }

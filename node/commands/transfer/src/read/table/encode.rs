@@ -14,6 +14,45 @@ use crate::read::{Message, numbers};
 /// What an element takes besides its name and text: a type, a length and two terminators, or a type and a number.
 pub(super) const ELEMENT_BYTES: usize = 10;
 
+/// Whether a cell gives a value. Empty text does so only where the value is text.
+fn has_value(cell: Cell<&str>, reading: &Reading) -> bool {
+    match reading.wanted {
+        None | Some(Type::String) => cell != Cell::Empty,
+        Some(_) => cell.is_filled(),
+    }
+}
+
+/// The value of a cell, if it has one.
+pub(super) fn value(cell: Cell<&str>, reading: &Reading) -> Result<Option<Bson>, Message> {
+    let Reading {
+        wanted,
+        style,
+        name,
+    } = reading;
+    let value = match (cell, *wanted) {
+        _ if !has_value(cell, reading) => return Ok(None),
+        (Cell::Empty | Cell::Text(_) | Cell::Guarded(_), None) | (_, Some(Type::String)) => {
+            Ok(cell.to_text().into())
+        }
+        (Cell::Error(error), _) => return Err(messages::error_cell(name, error)),
+        (Cell::Text(text) | Cell::Guarded(text), Some(wanted)) => style.parse(text, wanted),
+        (Cell::Number(number), None | Some(Type::Number | Type::Json)) => {
+            Ok(numbers::of_cell(number))
+        }
+        (Cell::Number(number), Some(Type::Double)) => Ok(Bson::Double(number)),
+        (Cell::Number(number), Some(Type::Int)) => {
+            (numbers::exact_integer(number).map(numbers::narrowed)).ok_or(Fault::Invalid)
+        }
+        (Cell::Bool(truth), None) => Ok(Bson::Boolean(truth)),
+        (Cell::Date(local), None | Some(Type::Date | Type::Json)) => {
+            (style.zone.instant(local).map(Bson::DateTime)).ok_or(Fault::AmbiguousTime)
+        }
+        (_, Some(wanted)) => style.parse(&cell.to_text(), wanted),
+    };
+    let explain = |fault: Fault| fault.message(name, &cell.to_text(), wanted.unwrap_or(Type::Date));
+    value.map(Some).map_err(explain)
+}
+
 /// Writes the cells of one record.
 pub(super) struct Encoder<'a> {
     pub(super) record: &'a Record,
@@ -39,13 +78,8 @@ impl Encoder<'_> {
         Ok(())
     }
 
-    /// Whether a cell gives a value. Empty text does so only where the value is text.
     fn has(&self, column: usize) -> bool {
-        let cell = self.record.cell(column);
-        match self.readings[column].wanted {
-            None | Some(Type::String) => cell != Cell::Empty,
-            Some(_) => cell.is_filled(),
-        }
+        has_value(self.record.cell(column), &self.readings[column])
     }
 
     fn field(&mut self, field: &Field) -> Result<(), Message> {
@@ -64,32 +98,12 @@ impl Encoder<'_> {
 
     fn cell(&mut self, name: &str, column: usize) -> Result<(), Message> {
         let (cell, reading) = (self.record.cell(column), &self.readings[column]);
-        let Reading { wanted, style, .. } = reading;
-        let value = match (cell, *wanted) {
+        match (cell, reading.wanted) {
             (Cell::Text(text) | Cell::Guarded(text), None | Some(Type::String)) => {
-                return self.text(name, text);
+                self.text(name, text)
             }
-            (_, Some(Type::String)) => return self.text(name, &cell.to_text()),
-            (Cell::Empty, _) => return Ok(()),
-            (Cell::Error(error), _) => return Err(messages::error_cell(&reading.name, error)),
-            (Cell::Text(text) | Cell::Guarded(text), Some(wanted)) => style.parse(text, wanted),
-            (Cell::Number(number), None | Some(Type::Number | Type::Json)) => {
-                Ok(numbers::exact_integer(number).map_or(Bson::Double(number), numbers::narrowed))
-            }
-            (Cell::Number(number), Some(Type::Double)) => Ok(Bson::Double(number)),
-            (Cell::Number(number), Some(Type::Int)) => {
-                (numbers::exact_integer(number).map(numbers::narrowed)).ok_or(Fault::Invalid)
-            }
-            (Cell::Bool(truth), None) => Ok(Bson::Boolean(truth)),
-            (Cell::Date(local), None | Some(Type::Date | Type::Json)) => {
-                (style.zone.instant(local).map(Bson::DateTime)).ok_or(Fault::AmbiguousTime)
-            }
-            (_, Some(wanted)) => style.parse(&cell.to_text(), wanted),
-        };
-        let value = value.map_err(|fault| {
-            fault.message(&reading.name, &cell.to_text(), wanted.unwrap_or(Type::Date))
-        })?;
-        self.value(name, value)
+            _ => value(cell, reading)?.map_or(Ok(()), |value| self.value(name, value)),
+        }
     }
 
     fn key(&mut self, kind: ElementType, name: &str) {

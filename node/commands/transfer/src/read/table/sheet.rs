@@ -11,6 +11,7 @@ use jiff::civil::DateTime;
 use super::merged::Filler;
 use super::record::{COLUMNS_MAX, Cell, Record};
 use super::{messages, workbook};
+use crate::read::dates::EPOCH;
 use crate::read::{Input, ROW_BYTES_MAX, Refusal};
 
 /// A batch of records is sent once it takes this much memory.
@@ -184,5 +185,7 @@ fn date(days: f64, is_1904: bool) -> Option<DateTime> {
     };
     let elapsed = SignedDuration::from_millis((days * DAY_MS).round() as i64);
     let epoch = DateTime::new(year, month, day, 0, 0, 0, 0).ok()?;
-    epoch.checked_add(elapsed).ok()
+    // `jiff` adds at most the days from 1970 to 9999, which is too few to get there from 1900.
+    let since_1970 = epoch.duration_since(EPOCH).checked_add(elapsed)?;
+    EPOCH.checked_add(since_1970).ok()
 }

@@ -72,7 +72,7 @@ impl Votes {
 #[derive(Debug, Clone, Default)]
 pub(super) struct Survey {
     pub(super) name: String,
-    declared: Option<Type>,
+    pub(super) declared: Option<Type>,
     /// Cells of text, and those that can be read as each type.
     texts: u64,
     numbers: Votes,
@@ -115,6 +115,14 @@ impl Survey {
             declared,
             ..Self::default()
         }
+    }
+
+    /// Drops what the cells say about the type of a column whose type is decided elsewhere.
+    pub(super) fn forget_types(&mut self) {
+        *self = Self {
+            has_pictures: self.has_pictures,
+            ..Self::new(std::mem::take(&mut self.name), None)
+        };
     }
 
     pub(super) fn add(&mut self, cell: Cell<&str>, line: u64, context: &Context<'_>) {
@@ -207,10 +215,15 @@ impl Survey {
         (self.dates.winner(DateOrder::Dmy, DateOrder::Mdy)).filter(|_| is_dates)
     }
 
+    /// Whether any cell is a date without an offset.
+    pub(super) fn has_local_dates(&self) -> bool {
+        self.has_local_time || self.date_cells > 0
+    }
+
     /// Whether the values depend on the time zone.
     pub(super) fn needs_zone(&self, reading: &Reading) -> bool {
         match reading.wanted {
-            Some(Type::Date) => self.has_local_time || self.date_cells > 0,
+            Some(Type::Date) => self.has_local_dates(),
             Some(_) => false,
             None => self.date_cells > 0,
         }
@@ -353,7 +366,7 @@ impl Survey {
         self.numbers.only_first + self.numbers.only_second > 0 || self.numbers.ambiguous.0.is_some()
     }
 
-    fn choose_decimal(&self, context: &Context<'_>) -> Result<Decimal, Refusal> {
+    pub(super) fn choose_decimal(&self, context: &Context<'_>) -> Result<Decimal, Refusal> {
         let votes = &self.numbers;
         if let Some(decimal) = votes.winner(Decimal::Point, Decimal::Comma) {
             return Ok(decimal);
@@ -378,7 +391,7 @@ impl Survey {
         .ok_or_else(|| self.ambiguity(Fault::AmbiguousNumber, *line, value))
     }
 
-    fn choose_order(&self, context: &Context<'_>) -> Result<Option<DateOrder>, Refusal> {
+    pub(super) fn choose_order(&self, context: &Context<'_>) -> Result<Option<DateOrder>, Refusal> {
         let order = self.dates.winner(DateOrder::Dmy, DateOrder::Mdy);
         let Some((line, value)) = &self.dates.ambiguous.0 else {
             return Ok(order);
@@ -389,8 +402,6 @@ impl Survey {
     }
 
     fn ambiguity(&self, fault: Fault, line: u64, value: &str) -> Refusal {
-        let mut refusal = fault.message(&self.name, value, Type::String);
-        refusal.message = format!("line {line}: {}", refusal.message);
-        refusal.with("line", line)
+        fault.message(&self.name, value, Type::String).at_line(line)
     }
 }

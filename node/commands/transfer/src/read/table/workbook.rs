@@ -8,7 +8,8 @@ use zip::ZipArchive;
 use super::messages;
 use crate::read::input::Raw;
 use crate::read::signature::unsupported;
-use crate::read::{Findings, Input, Options, Refusal};
+use crate::read::{Findings, Input, Options, Refusal, Zone};
+use crate::write::ZONE_NAME;
 
 /// The largest workbook file.
 const FILE_MIB_MAX: u64 = 100;
@@ -21,6 +22,16 @@ pub(super) type Workbook = Xlsx<BufReader<Raw>>;
 
 pub(super) fn open(input: &Input) -> Result<Workbook, Refusal> {
     Xlsx::new(BufReader::new(input.raw()?)).map_err(messages::workbook_damaged)
+}
+
+/// The time zone that an export has recorded in the workbook.
+pub(super) fn exported_zone(input: &Input) -> Result<Option<Zone>, Refusal> {
+    let workbook = open(input)?;
+    let defined = workbook
+        .defined_names()
+        .iter()
+        .find(|(name, _)| name == ZONE_NAME);
+    Ok(defined.and_then(|(_, formula)| formula.trim_matches('"').parse().ok()))
 }
 
 /// The name of the sheet to read.

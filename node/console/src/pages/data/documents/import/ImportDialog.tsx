@@ -28,17 +28,17 @@ export function ImportDialog({ collection, file: dropped, onClose }: ImportDialo
   const { t } = useTranslation('data');
   const { env } = usePlace();
   const picker = useRef<HTMLInputElement>(null);
-  const sourceOf = (file: File): Source => {
+  const sourceOf = (file: File, conflict: Policy = 'reject'): Source => {
     // Without it, dates would be read in the time zone of the node.
     const timezone = Intl.DateTimeFormat().resolvedOptions().timeZone;
-    return { env, file, options: { collection, timezone } };
+    return { env, file, options: { collection, conflict, timezone } };
   };
   const [source, setSource] = useState(dropped && sourceOf(dropped));
-  const [policy, setPolicy] = useState<Policy>('reject');
+  const policy = source?.options.conflict as Policy;
   const previewed = usePreview(source);
   const isChecked = previewed?.of === source && previewed?.findings !== undefined;
 
-  const pick = (next: File | undefined) => next && setSource(sourceOf(next));
+  const pick = (next: File | undefined) => next && setSource(sourceOf(next, policy));
   const setOptions = (options: Options) => source && setSource({ ...source, options });
   const start = () => {
     if (!source) return;
@@ -91,7 +91,7 @@ export function ImportDialog({ collection, file: dropped, onClose }: ImportDialo
           <Select
             label={t('import.policy')}
             value={policy}
-            onChange={setPolicy}
+            onChange={(conflict) => setOptions({ ...source.options, conflict })}
             options={POLICIES.map((id) => ({ id, label: t(`import.policies.${id}`) }))}
           />
         </>

@@ -14,11 +14,12 @@ const CHOICES = {
   layout: ['lines', 'array', 'wrapped', 'keyed'],
   product: ['none', 'wx-cloud', 'leancloud', 'unicloud', 'mongodb', 'firestore'],
   long_numbers: ['text', 'round'],
+  reformatted: ['keep', 'import'],
 } as const;
 const TEXTS = ['timezone', 'sheet', 'from', 'id_field'] as const;
 const NUMBERS = ['header_row', 'footer_rows'] as const;
 const LISTS = ['fields', 'types', 'convert'] as const;
-const SWITCHES = ['no_quotes', 'keep_apostrophes', 'flat_names', 'fill_merged'] as const;
+const SWITCHES = ['no_quotes', 'keep_apostrophes', 'flat_names', 'fill_merged', 'keep_last_key'] as const;
 
 type Choice = keyof typeof CHOICES;
 type Name = Choice | (typeof TEXTS | typeof NUMBERS | typeof LISTS | typeof SWITCHES)[number] | 'infer_types' | 'infer_dates';

@@ -1,0 +1,267 @@
+//! Reads a table against the documents of the collection that it is imported into.
+//!
+//! A cell that shows the stored value gives exactly that value, and any other cell takes the type of its field. The table
+//! is read once to learn the types and once to check every cell, so a cell that does not fit refuses the whole file.
+
+mod assemble;
+mod compare;
+mod kinds;
+mod learn;
+mod lookup;
+mod messages;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeSet;
+
+use bson::{Bson, Document};
+
+use super::delimited::is_guarded;
+use super::record::{Cell, Record};
+use super::survey::Reading;
+use super::{DataRecords, TablePlan, encode, shape};
+use crate::read::finish::invalid_document;
+use crate::read::types::Style;
+use crate::read::{Destination, Existing, Findings, Message, Reformatted, Refusal, Zone};
+use compare::Likeness;
+use kinds::Kinds;
+pub(super) use learn::Sample;
+pub(super) use lookup::{Pair, Pairs};
+
+/// What is known about the fields of a table in its destination.
+pub(super) struct Matcher {
+    destination: Destination,
+    /// One for each column of the table, and one more for `_id` with `--id-field`.
+    columns: Vec<Column>,
+    /// The index of `_id` in `columns`.
+    id: Option<usize>,
+    /// The lengths of stored ids that are digits with a leading zero.
+    padded_id_lengths: BTreeSet<usize>,
+    reformatted: Option<Reformatted>,
+    /// The apostrophes of an export are still there, although the byte order mark is not.
+    has_guards: bool,
+    /// The file has an empty cell without quotes, so `""` is deliberate.
+    has_empty_cells: bool,
+    /// The zone of `--timezone`.
+    given_zone: Option<Zone>,
+}
+
+struct Column {
+    /// The index of the cell in a record.
+    index: usize,
+    name: String,
+    path: Vec<String>,
+    /// Set if `--types` names the column.
+    declared: Option<Reading>,
+    kinds: Kinds,
+    /// The cells are Extended JSON, so text is in quotes.
+    is_json: bool,
+    is_sheet: bool,
+    /// The zone of `style` is the one that the export recorded.
+    is_zone_certain: bool,
+    style: Style,
+}
+
+/// What a cell stands for.
+enum Meaning<'a> {
+    /// The stored value, or its absence.
+    Unchanged(Option<&'a Bson>),
+    /// The same, although a spreadsheet has rewritten the cell.
+    Restored(Option<&'a Bson>),
+    /// Nothing, although a value is stored.
+    Cleared,
+    Edited(Bson),
+    /// What it would be in an empty collection.
+    Plain,
+}
+
+impl Column {
+    fn is_typed(&self) -> bool {
+        self.declared.is_none() && !self.kinds.is_empty()
+    }
+
+    fn value<'a>(&self, document: &'a Document) -> Option<&'a Bson> {
+        value_at(document, &self.path)
+    }
+
+    fn leads_into_array(&self, document: &Document) -> bool {
+        (1..self.path.len())
+            .any(|end| matches!(value_at(document, &self.path[..end]), Some(Bson::Array(_))))
+    }
+}
+
+fn value_at<'a>(document: &'a Document, path: &[String]) -> Option<&'a Bson> {
+    let (first, rest) = path.split_first()?;
+    (rest.iter()).try_fold(document.get(first)?, |value, name| {
+        value.as_document()?.get(name)
+    })
+}
+
+impl Matcher {
+    /// Whether the collection decides the type of a column.
+    pub(super) fn is_typed(&self, column: usize) -> bool {
+        self.columns[column].is_typed()
+    }
+
+    /// Refuses the table if a cell does not fit, and adds to `findings` what the import will do.
+    pub(super) fn check(
+        &self,
+        mut records: DataRecords,
+        width: usize,
+        findings: &mut Findings,
+    ) -> Result<(), Refusal> {
+        let (mut pairs, mut existing, mut new) = (Pairs::default(), 0, 0);
+        let (mut restored, mut cleared) = (Tally::default(), Tally::default());
+        while let Some(pair) = pairs.next(&mut records, self)? {
+            if !shape::fits(&pair.record, width) {
+                continue;
+            }
+            let stored = pair.stored?;
+            existing += u64::from(stored.is_some());
+            new += u64::from(stored.is_none());
+            for (index, column) in self.columns.iter().enumerate() {
+                match self.meaning(index, &pair.record, stored.as_deref())? {
+                    Meaning::Restored(_) => restored.add(column),
+                    Meaning::Cleared => cleared.add(column),
+                    _ => {}
+                }
+            }
+        }
+        let named = self.columns.iter().filter(|column| !column.name.is_empty());
+        for (shown, column) in findings.columns.iter_mut().zip(named) {
+            if column.is_typed() {
+                shown.kind = column.kinds.type_name();
+            }
+        }
+        findings.notes.push(messages::rows_matched(existing, new));
+        findings
+            .notes
+            .extend(restored.note(messages::cells_restored));
+        if self.destination.existing == Existing::Merge {
+            findings.notes.extend(cleared.note(messages::cells_empty));
+        }
+        Ok(())
+    }
+
+    /// The document of a row as BSON, and whether it has its final `_id`.
+    pub(super) fn encode(&self, pair: &Pair, plan: &TablePlan) -> Result<(Vec<u8>, bool), Message> {
+        let (record, stored) = (&pair.record, pair.stored.clone()?);
+        let mut values = Vec::with_capacity(self.columns.len());
+        for (index, column) in self.columns.iter().enumerate() {
+            values.push(match self.meaning(index, record, stored.as_deref())? {
+                Meaning::Unchanged(value) | Meaning::Restored(value) => value.cloned(),
+                Meaning::Cleared => None,
+                Meaning::Edited(value) => Some(value),
+                Meaning::Plain => {
+                    encode::value(record.cell(column.index), &plan.readings[column.index])?
+                }
+            });
+        }
+        let id = self.id.and_then(|index| values[index].clone());
+        let merges = self.destination.existing == Existing::Merge;
+        let mut document = assemble::row(&plan.root, &mut values, stored.as_deref(), merges)?;
+        let has_id = id.is_some();
+        if let Some(id) = id {
+            document.insert("_id", id);
+        }
+        Ok((document.to_vec().map_err(invalid_document)?, has_id))
+    }
+
+    fn meaning<'a>(
+        &self,
+        index: usize,
+        record: &Record,
+        stored: Option<&'a Document>,
+    ) -> Result<Meaning<'a>, Refusal> {
+        let column = &self.columns[index];
+        if column.declared.is_some() {
+            return Ok(Meaning::Plain);
+        }
+        let meaning = self.read(column, record.cell(column.index), record.line, stored);
+        // A row that will not be written must not stop the others.
+        let is_unused = stored.is_some() && self.destination.existing == Existing::Keep;
+        match meaning {
+            Err(_) if is_unused && Some(index) != self.id => Ok(Meaning::Plain),
+            meaning => meaning,
+        }
+    }
+
+    fn read<'a>(
+        &self,
+        column: &Column,
+        cell: Cell<&str>,
+        line: u64,
+        stored: Option<&'a Document>,
+    ) -> Result<Meaning<'a>, Refusal> {
+        let old = stored.and_then(|document| column.value(document));
+        let is_void = matches!(old, None | Some(Bson::Null));
+        let takes_text = column.kinds.is_empty() || column.kinds.has_text();
+        let is_blank = cell == Cell::Empty || !(cell.is_filled() || takes_text);
+        let likeness = match old {
+            _ if is_blank && is_void => Likeness::Same,
+            // Some programs quote every cell.
+            _ if cell == Cell::Text("") && is_void && stored.is_some() && !self.has_empty_cells => {
+                Likeness::Reformatted
+            }
+            Some(old) => compare::likeness(cell, old, column),
+            None => Likeness::Different,
+        };
+        match (likeness, self.reformatted) {
+            (Likeness::Exact | Likeness::Same, _) => return Ok(Meaning::Unchanged(old)),
+            (Likeness::Different, _) | (_, Some(Reformatted::Import)) => {}
+            (Likeness::Close, _) | (_, Some(Reformatted::Keep)) => {
+                return Ok(Meaning::Restored(old));
+            }
+            (Likeness::Reformatted, None) => {
+                let old = compare::exported(old.unwrap_or(&Bson::Null));
+                return Err(messages::cell_reformatted(
+                    line,
+                    &column.name,
+                    &cell.to_text(),
+                    &old,
+                ));
+            }
+        }
+        if is_blank {
+            return Ok(Meaning::Cleared);
+        }
+        if stored.is_some_and(|document| column.leads_into_array(document)) {
+            return Err(messages::path_into_array(line, &column.name));
+        }
+        let cell = match cell {
+            Cell::Error(_) => return Ok(Meaning::Plain),
+            _ if column.kinds.is_empty() => return Ok(Meaning::Plain),
+            Cell::Text(text) if self.has_guards && is_guarded(text) => Cell::Guarded(&text[1..]),
+            cell => cell,
+        };
+        if let (Cell::Date(local), Some(given)) = (cell, &self.given_zone)
+            && given.instant(local) != column.style.zone.instant(local)
+        {
+            return Err(messages::zone_differs(
+                line,
+                &column.name,
+                &column.style.zone.name(),
+            ));
+        }
+        kinds::convert(cell, line, old, column).map(Meaning::Edited)
+    }
+}
+
+/// The cells that a note is about.
+#[derive(Default)]
+struct Tally<'a> {
+    cells: u64,
+    columns: BTreeSet<&'a str>,
+}
+
+impl<'a> Tally<'a> {
+    fn add(&mut self, column: &'a Column) {
+        self.cells += 1;
+        self.columns.insert(&column.name);
+    }
+
+    fn note(self, message: fn(u64, &[String]) -> Message) -> Option<Message> {
+        let names: Vec<String> = self.columns.into_iter().map(str::to_owned).collect();
+        (self.cells > 0).then(|| message(self.cells, &names))
+    }
+}

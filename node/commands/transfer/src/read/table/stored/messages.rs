@@ -1,0 +1,110 @@
+//! The refusals and notes of an import into a collection that has documents.
+
+use crate::read::Message;
+use crate::read::message::{excerpt, excerpts, message};
+
+pub(super) fn rows_matched(existing: u64, new: u64) -> Message {
+    message!(
+        "rows_matched",
+        "columns take the types of their fields in the collection; rows with a stored _id: {existing}, new rows: {new}",
+        existing,
+        new
+    )
+}
+
+pub(super) fn fields_new(columns: &[String]) -> Message {
+    let columns = excerpts(columns);
+    message!(
+        "fields_new",
+        "no stored value was found for the columns {columns:?}; use --types to choose their types",
+        columns
+    )
+}
+
+pub(super) fn cells_restored(count: u64, columns: &[String]) -> Message {
+    let columns = excerpts(columns);
+    message!(
+        "cells_restored",
+        "cells that a spreadsheet has rounded or reformatted keep their stored values ({count} in {columns:?}); use --reformatted import to store them as they are",
+        count,
+        columns
+    )
+}
+
+pub(super) fn cells_empty(count: u64, columns: &[String]) -> Message {
+    let columns = excerpts(columns);
+    message!(
+        "cells_empty",
+        "a merge keeps the stored values of empty cells ({count} in {columns:?}); to remove them, import all columns with --conflict replace",
+        count,
+        columns
+    )
+}
+
+pub(super) fn cell_reformatted(line: u64, field: &str, value: &str, stored: &str) -> Message {
+    let (field, value, stored) = (excerpt(field), excerpt(value), excerpt(stored));
+    message!(
+        "cell_reformatted",
+        "line {line}: column {field:?} has {value:?} for the stored {stored:?}, a change that spreadsheets make on saving; use --reformatted keep to keep the stored values of such cells, or --reformatted import if they are edits",
+        line,
+        field,
+        value,
+        stored
+    )
+}
+
+pub(super) fn type_mismatch(line: u64, field: &str, value: &str, kind: &str) -> Message {
+    let (field, value) = (excerpt(field), excerpt(value));
+    message!(
+        "type_mismatch",
+        "line {line}: column {field:?} has {value:?}, but the field's type in the collection is {kind}; correct the cell, or change the type of the whole column with --types",
+        line,
+        field,
+        value,
+        kind
+    )
+}
+
+pub(super) fn type_ambiguous(line: u64, field: &str, value: &str, kind: &str) -> Message {
+    let (field, value) = (excerpt(field), excerpt(value));
+    message!(
+        "type_ambiguous",
+        "line {line}: column {field:?} has {value:?}, which fits several of the field's types in the collection ({kind}); give the whole column one type with --types, or import this row separately with it",
+        line,
+        field,
+        value,
+        kind
+    )
+}
+
+pub(super) fn id_ambiguous(line: u64, field: &str, value: &str) -> Message {
+    let (field, value) = (excerpt(field), excerpt(value));
+    message!(
+        "id_ambiguous",
+        "line {line}: column {field:?} has {value:?}, which fits the _id of several documents; export as xlsx, or give the type with --types",
+        line,
+        field,
+        value
+    )
+}
+
+pub(super) fn path_into_array(line: u64, field: &str) -> Message {
+    let field = excerpt(field);
+    message!(
+        "path_into_array",
+        "line {line}: column {field:?} leads into a stored array; export and edit the whole array instead",
+        line,
+        field
+    )
+}
+
+pub(super) fn zone_differs(line: u64, field: &str, zone: &str) -> Message {
+    let field = excerpt(field);
+    message!(
+        "zone_differs",
+        "line {line}: column {field:?} has a new date, but the workbook was exported in another time zone; use --timezone {zone}, or declare the column a date with --types to move all its dates",
+        line,
+        field,
+        zone
+    )
+}

@@ -1,0 +1,78 @@
+//! Lets the table reader query the collection that a file will be imported into, as the caller of `ReadFile`.
+
+use std::io;
+use std::sync::{Arc, Weak};
+use std::time::{Duration, Instant};
+
+use bson::{Document, RawDocumentBuf};
+use bytes::Bytes;
+use tokio::runtime::Handle;
+use yunbase_base::call::{Call, Caller, Execute, ReadLevel};
+use yunbase_base::error_code::ErrorCode;
+use yunbase_base::identity::random_id;
+use yunbase_docdb_core::limits::READ_RESULT_DOCUMENTS_MAX;
+use yunbase_docdb_core::op::{FindOp, Op, OpReply};
+use yunbase_transfer::read::{Collection, Page, Refusal};
+
+use super::error::Limit;
+
+/// The time for one query.
+const QUERY_TIMEOUT: Duration = Duration::from_secs(20);
+
+pub(super) struct Stored {
+    pub(super) execute: Arc<dyn Execute>,
+    pub(super) runtime: Handle,
+    /// Owned by the request's handler, so the queries end when the client leaves.
+    pub(super) caller: Weak<Caller>,
+    pub(super) env: String,
+    pub(super) collection: String,
+    /// That of the whole request.
+    pub(super) deadline: Instant,
+}
+
+impl Collection for Stored {
+    fn find(&self, filter: &Document, limit: u64, after: Bytes) -> Result<Page, Refusal> {
+        let caller = self
+            .caller
+            .upgrade()
+            .filter(|_| Instant::now() < self.deadline);
+        let caller = caller.ok_or_else(|| Limit::Time.refusal())?;
+        let filter = filter.to_vec().and_then(RawDocumentBuf::from_bytes);
+        let find = FindOp {
+            filter: filter.map_err(io::Error::other)?,
+            limit: Some(limit.min(READ_RESULT_DOCUMENTS_MAX)),
+            after: after.to_vec(),
+            ..FindOp::default()
+        };
+        let call = Call {
+            caller: Caller::clone(&caller),
+            env: self.env.clone(),
+            op: Op::Find {
+                collection: self.collection.clone(),
+                find,
+            },
+            session: None,
+            read_level: ReadLevel::Linearizable,
+            deadline: Instant::now() + QUERY_TIMEOUT,
+            request_id: random_id(),
+        };
+        let task = self.runtime.spawn(self.execute.execute(call));
+        let reason = match self.runtime.block_on(task).map_err(io::Error::other)? {
+            Ok(OpReply::Found { documents, next }) => {
+                let documents = documents
+                    .into_iter()
+                    .map(|document| document.into_bytes().into());
+                return Ok(Page {
+                    documents: documents.collect(),
+                    next: next.into(),
+                });
+            }
+            Err(failure) if failure.known_code() == Some(ErrorCode::DatabaseCollectionNotExist) => {
+                return Ok(Page::default());
+            }
+            Err(failure) => failure.message,
+            Ok(_) => "the reply is not a list of documents".to_owned(),
+        };
+        Err(io::Error::other(format!("the collection cannot be queried: {reason}")).into())
+    }
+}
