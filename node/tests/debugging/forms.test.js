@@ -58,6 +58,20 @@ test('an editor lists and searches only the fields of the form', async () => {
   await assert.rejects(ids({ collection: await createCollection() }), DENIED);
 });
 
+test('a form keeps the times of the CMS current, in their stored types', async () => {
+  const { collection, save, stored } = await createForm();
+  const old = 1_700_000_000_000;
+  const rows = [{ _id: 'cms', _createTime: old, _updateTime: old }, { _id: 'cms2', _updateTime: old }, { _id: 'day', _updateTime: '2023-11-15' }, { _id: 'odd', _updateTime: 'never' }];
+  await cli('db', 'insert', collection, JSON.stringify(rows));
+  const began = Date.now();
+  const saved = async (previous) => stored((await save(previous, { name: 'Pot' }))._id);
+  const [changed, added] = [await saved({ _id: 'cms' }), await saved()];
+  assert.deepEqual([changed._createTime, added._createTime], [old, added._updateTime]);
+  assert.ok(began <= changed._updateTime && changed._updateTime <= added._updateTime && added._updateTime <= Date.now());
+  assert.match((await saved({ _id: 'day' }))._updateTime, /^(?!2023)\d{4}-\d\d-\d\d$/);
+  assert.equal((await saved({ _id: 'odd' }))._updateTime, 'never');
+});
+
 test('an editor adds, changes and removes rows, and the audit log says so', async () => {
   const { collection, save, stored, use } = await createForm();
   const added = await save(undefined, { name: 'Pot', state: 'listed', price: null });

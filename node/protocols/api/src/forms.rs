@@ -14,6 +14,7 @@ mod images;
 mod rows;
 mod sample;
 mod search;
+mod times;
 mod types;
 mod writes;
 

@@ -201,6 +201,17 @@ impl Form {
 }
 
 impl Field {
+    pub(super) fn date(name: &str) -> Self {
+        Self {
+            name: name.to_owned(),
+            label: String::new(),
+            kind: Kind::Date,
+            required: false,
+            choices: Vec::new(),
+            choice_labels: Vec::new(),
+        }
+    }
+
     fn checked(given: &proto::FormField) -> Result<Self, String> {
         let name = short("the name of a field", &given.name)?;
         if ["", "_id", "_openid"].contains(&name.as_str())

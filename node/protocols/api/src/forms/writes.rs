@@ -84,13 +84,14 @@ impl Rows<'_> {
             }
         }
         arrange(&mut values, &row, &pictured, &types).map_err(Status::invalid_argument)?;
+        let times = Box::pin(self.times(&row, is_new)).await?;
         let mut files = Vec::new();
         let written =
             match Box::pin(self.store_images(&request.images, &types, &mut values, &mut files))
                 .await
             {
-                Ok(()) if is_new => self.insert(&row, &values).await,
-                Ok(()) => self.update(&row, &values).await,
+                Ok(()) if is_new => self.insert(&row, &values, times).await,
+                Ok(()) => self.update(&row, &values, times).await,
                 Err(status) => {
                     self.discard_images(&files).await;
                     return Err(status);
@@ -110,7 +111,12 @@ impl Rows<'_> {
         Ok(encode(&self.stored(&row).await?)?.into_bytes().into())
     }
 
-    async fn insert(&self, row: &Document, values: &Document) -> Result<(), Status> {
+    async fn insert(
+        &self,
+        row: &Document,
+        values: &Document,
+        times: Document,
+    ) -> Result<(), Status> {
         let mut document = row.clone();
         document.extend(
             values
@@ -118,6 +124,7 @@ impl Rows<'_> {
                 .into_iter()
                 .filter(|(_, value)| *value != Bson::Null),
         );
+        document.extend(times);
         self.write(Op::Insert {
             collection: self.collection(),
             documents: vec![encode(&document)?],
@@ -127,8 +134,16 @@ impl Rows<'_> {
     }
 
     /// Changes the given fields only, and only if nobody else has changed them.
-    async fn update(&self, previous: &Document, values: &Document) -> Result<(), Status> {
-        let (mut filter, mut set, mut unset) = (by_id(previous)?, Document::new(), Document::new());
+    async fn update(
+        &self,
+        previous: &Document,
+        values: &Document,
+        times: Document,
+    ) -> Result<(), Status> {
+        if values.is_empty() {
+            return Err(Status::invalid_argument("the request changes no field"));
+        }
+        let (mut filter, mut set, mut unset) = (by_id(previous)?, times, Document::new());
         for (name, value) in values {
             filter.insert(
                 name,
@@ -145,9 +160,6 @@ impl Rows<'_> {
         let update: Document = operators
             .map(|(name, fields)| (name.to_owned(), fields.into()))
             .collect();
-        if update.is_empty() {
-            return Err(Status::invalid_argument("the request changes no field"));
-        }
         let update = UpdateOp {
             filter: encode(&filter)?,
             update: encode(&update)?,
