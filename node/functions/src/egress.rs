@@ -32,7 +32,8 @@ mod storage;
 #[cfg(test)]
 mod proxy_test;
 
-use std::sync::Arc;
+use std::fmt;
+use std::sync::{Arc, OnceLock};
 
 use ipnet::IpNet;
 use tokio::net::TcpListener;
@@ -40,6 +41,8 @@ use tokio::net::TcpListener;
 use crate::activity::Activity;
 
 pub use hosts::check_host;
+#[doc(hidden)]
+pub use hosts::covers;
 
 use dialer::Dialer;
 use limits::Limits;
@@ -56,16 +59,48 @@ pub struct Policy {
     pub doors: Vec<String>,
 }
 
+/// Is told of a blocked connection: the id of the version or the group of the shared worker, the destination, and the reason.
+#[doc(hidden)]
+pub type OnBlocked = Arc<dyn Fn(&str, &str, &str) + Send + Sync>;
+
+/// What the proxies of a runner's workers share.
+pub(crate) struct Egress {
+    policy: Arc<Policy>,
+    pub(crate) on_blocked: OnceLock<OnBlocked>,
+}
+
+impl Egress {
+    pub(crate) fn new(policy: Arc<Policy>) -> Arc<Self> {
+        let on_blocked = OnceLock::new();
+        Arc::new(Self { policy, on_blocked })
+    }
+}
+
+impl fmt::Debug for Egress {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.policy.fmt(formatter)
+    }
+}
+
 /// Serves the proxy of one worker until it is dropped, and all its connections with it. `hosts`: the only ones that its function may
 /// reach, as `host`, `*.host` or `host:port`; empty = all that the policy allows. An entry that [`check_host`] refuses allows nothing.
 pub async fn serve(listener: TcpListener, policy: Arc<Policy>, hosts: Arc<[String]>) {
-    serve_observed(listener, policy, hosts, Activity::new(false), None).await;
+    serve_observed(
+        listener,
+        Egress::new(policy),
+        String::new(),
+        hosts,
+        Activity::new(false),
+        None,
+    )
+    .await;
 }
 
-/// Like [`serve`], and records each connection in `activity`.
+/// Like [`serve`], and records each connection in `activity`. `worker` is the first argument of [`OnBlocked`].
 pub(crate) async fn serve_observed(
     listener: TcpListener,
-    policy: Arc<Policy>,
+    egress: Arc<Egress>,
+    worker: String,
     hosts: Arc<[String]>,
     activity: Arc<Activity>,
     connections_max: Option<usize>,
@@ -73,6 +108,7 @@ pub(crate) async fn serve_observed(
     let mut limits = Limits::default();
     limits.connections_max = connections_max.unwrap_or(limits.connections_max);
     let (look_up, connect) = (Arc::new(dialer::look_up), Arc::new(dialer::connect));
-    let dialer = Dialer::new(policy, &hosts, limits, look_up, connect);
+    let mut dialer = Dialer::new(egress.policy.clone(), &hosts, limits, look_up, connect);
+    dialer.observer = egress.on_blocked.get().map(|tell| (worker, tell.clone()));
     proxy::serve(listener, Arc::new(dialer), activity).await;
 }

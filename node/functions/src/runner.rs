@@ -48,7 +48,7 @@ use self::shared::Shared;
 pub(crate) use self::shared::{Entry, Family, PROCESS_VARIABLES, Seat};
 pub(crate) use self::timers::Timers;
 use crate::call::{CallError, Completion, Invocation, LateOutput, Observed, Reason, Version};
-use crate::egress::Policy;
+use crate::egress::{OnBlocked, Policy};
 use crate::limits::RunnerLimits;
 use crate::sandbox::{Gauge, Launcher, SandboxError};
 use crate::server::{Host, Lease};
@@ -154,6 +154,16 @@ impl Runner {
         Launcher::size_tmp(total_mib);
         let workers_mib = budget.total_mib();
         tracing::info!(total_mib, workers_mib, "memory budget for function workers");
+    }
+
+    /// Reports the connections that it blocks. Call it before any function runs.
+    #[doc(hidden)]
+    pub fn on_blocked(&self, tell: OnBlocked) {
+        self.pool
+            .prewarmed()
+            .egress()
+            .on_blocked
+            .get_or_init(|| tell);
     }
 
     /// Keeps what it learns about versions in `file`, across restarts. Call it before any function runs.

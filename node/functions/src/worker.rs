@@ -36,7 +36,7 @@ use self::link::Link;
 use self::output::{Output, Pipes};
 use crate::activity::Activity;
 use crate::call::{CallError, Completion, Ended, Invocation, Observed, Reason, Version};
-use crate::egress::Policy;
+use crate::egress::Egress;
 use crate::limits::{FRAME_EXTRA_BYTES, KILL_MAX, LOAD_MAX, RunnerLimits, SHORT_DRAIN, START_MAX};
 use crate::runner::{Charge, Compiled, Gateway, Job, Place, Timers};
 use crate::sandbox::{Connector, Sandbox, SandboxError};
@@ -218,15 +218,17 @@ impl Worker {
     /// Serves its connections to outside hosts: `connections_max` at once, or the usual number.
     fn open_egress(
         &mut self,
-        policy: &Arc<Policy>,
+        egress: &Arc<Egress>,
+        name: &str,
         hosts: &[String],
         connections_max: Option<usize>,
     ) {
         if let Some(listener) = self.sandbox.egress.take() {
-            let (policy, activity) = (policy.clone(), self.activity().clone());
+            let (egress, activity) = (egress.clone(), self.activity().clone());
             let proxy = crate::egress::serve_observed(
                 listener,
-                policy,
+                egress,
+                name.to_owned(),
                 hosts.into(),
                 activity,
                 connections_max,
@@ -239,11 +241,11 @@ impl Worker {
     pub(crate) async fn load(
         &mut self,
         version: &Version,
-        policy: &Arc<Policy>,
+        egress: &Arc<Egress>,
         compiled: Compiled,
         host: Option<&dyn Host>,
     ) -> Result<Option<Connector>, LoadError> {
-        self.open_egress(policy, &version.allowed_hosts, None);
+        self.open_egress(egress, &version.id, &version.allowed_hosts, None);
         let assigned = self.sandbox.assign(&version.package, version.memory_mib);
         match timeout(Sandbox::ASSIGN_TIMEOUT, assigned).await {
             Ok(Ok(())) => {}

@@ -164,6 +164,8 @@ fn routes(
         ),
         map: node.map.clone(),
         functions: services.functions.service(authenticator.clone()),
+        deployed: services.functions.clone(),
+        enforcer: services.enforcer.clone(),
         documents: services.documents.clone(),
         authenticator: authenticator.clone(),
     };
@@ -197,6 +199,7 @@ fn routes(
     );
     let transfers = Transfers::new(
         authenticator.clone(),
+        Enforced::new(services.enforcer.clone(), Arc::new(node.handle())),
         node.data.spill(),
         node.router.recorder().clone(),
         node.config.disk_reserve_bytes,
@@ -455,6 +458,7 @@ fn app_routes(
     let clock = Arc::new(SystemClock);
     let enforced = Enforced::new(services.enforcer.clone(), node.fail_fast());
     let transfers = TransferState::new(files.clone(), services.keys.clone(), clock.clone())
+        .with_cors_origins(&config.cors_origins)
         .with_thumbnails(thumbnails);
     let signer = TokenSigner::of_cluster(node.map.clone());
     let state = gateway::GatewayState {

@@ -2,9 +2,14 @@
 // From the request id in a client's error to its cause; calls and scripts as a chosen user.
 
 const assert = require('node:assert/strict');
+const { once } = require('node:events');
+const { createServer } = require('node:http');
+const { dirname } = require('node:path');
 const { before, test } = require('node:test');
+const { BINARY, runSync } = require('../lib/processes');
 const { retry } = require('../lib/wait');
 const { cli, createCollection, createEnv, deploy, env, launch, newName, urls } = require('../mini-program/client-harness');
+const { addOperator } = require('./operators');
 
 const trace = async (id, ...flags) => (await cli('trace', id, ...flags))[0];
 const outline = ({ spans }) => spans.map(({ action, target, code }) => [action, target, code].filter(Boolean).join(' '));
@@ -133,6 +138,77 @@ test('an administrator acts as a user under that user\'s rules, and the audit lo
   assert.deepEqual(await run('where({n: 1}).count()'), [{ count: 2 }]);
   assert.deepEqual(await run(change, '--yes'), [{ matched: 2, changed: 2, ids: [] }]);
   assert.deepEqual(await run('add({data: {_id: "c"}})'), [{ matched: 0, changed: 1, ids: ['c'] }]);
+});
+
+/** The entries of the list of refusals whose subject matches, as lines. */
+async function refusalsOf(operator, pattern) {
+  const { refusals } = await operator.call('Traces/ListRefusals', { env });
+  return refusals.filter(({ subject }) => pattern.test(subject)).map(({ fix, subject, count, caution }) => `${fix} ${subject} ${count} ${caution}`.trim());
+}
+
+test('doctor lists the refusals of all nodes until they are fixed, and never offers to open a payment callback', async () => {
+  const developer = await addOperator(`developer@${env}`);
+  const doctor = (LC_ALL) => runSync(BINARY, ['doctor', '-o', 'table', '--target', dirname(process.env.YUNBASE_DEV_JSON)], { env: { ...process.env, LC_ALL } });
+  await deploy({
+    'r-order': `() => { ${SDK}; return cloud.cloudPay.unifiedOrder({ functionName: 'r-paid' }); }`,
+    'r-paid': `async (event) => { ${SDK}; await cloud.database().collection('orders').doc(event.outTradeNo).update({ data: { paid: true } }); return { errcode: 0 }; }`,
+  });
+  await deploy({ 'r-hook': '() => 1' }, { triggers: [{ type: 'http', path: '/hook' }] });
+  await cli('db', 'collection', 'create', 'r-goods');
+  await cli('rules', 'set', 'r-goods', 'adminonly');
+  await cli('rules', 'set', '_sys.files', 'private');
+  await cli('policy', 'preset', 'production');
+  await cli('policy', 'set', 'invoke.r-paid=false', 'invoke.r-order=false');
+  const before = doctor('C');
+
+  for (const { db } of urls.map(() => launch())) await errorOf(db.collection('r-likes').get());
+  await new Promise((onError) => phone.db.collection('r-goods').where({}).watch({ onChange() {}, onError }));
+  await errorOf(phone.db.collection('r-goods').get());
+  await errorOf(phone.db.collection('run `this` now').get());
+  await phone.cloud.getTempFileURL({ fileList: [`cloud://${env}.bucket/receipt.txt`] });
+  await fetch(`${urls[1]}/http/${env}/hook`);
+  for (const name of ['r-new', 'r-order']) await errorOf(phone.cloud.callFunction({ name }));
+  const forged = await errorOf(phone.cloud.callFunction({ name: 'r-paid' }));
+  const listed = () => refusalsOf(developer, /^(r-|_sys|$)/);
+  assert.deepEqual(await listed(), [
+    'create_collection r-likes 3',
+    'create_collection  1',
+    'deploy_function r-new 1',
+    'change_rules r-goods 2 closed_collection',
+    'change_file_rules _sys.files 1',
+    'change_invoke_rule r-order 1 closed_function',
+    'change_invoke_rule r-hook 1 anonymous',
+    'keep_closed r-paid 1',
+  ]);
+  const [english, chinese] = [doctor('C'), doctor('zh_CN.UTF-8')];
+  const findings = ({ status, stdout }) => [status, stdout.split('\n').filter((line) => line.includes(env))];
+  assert.deepEqual(findings(english), findings(before));
+  assert.ok(english.stderr.includes(`fix: create the collection: yunbase db collection create r-likes --env ${env}`), english.stderr);
+  assert.ok(chinese.stderr.includes(`处理：部署云函数：yunbase deploy --only r-new --env ${env}`), chinese.stderr);
+  assert.doesNotMatch(english.stderr + JSON.stringify(await trace(forged.requestID)), /invoke\.r-paid=|`this`/);
+
+  await cli('db', 'collection', 'create', 'r-likes');
+  await deploy({ 'r-new': '() => 1' });
+  for (const name of ['r-goods', '_sys.files']) await cli('rules', 'set', name, 'adminwrite');
+  await cli('policy', 'set', "invoke.r-order=auth.loginType == 'WECHAT'", 'invoke.r-hook=true');
+  await errorOf(phone.db.collection('r-goods').add({ data: {} }));
+  assert.deepEqual(await listed(), ['create_collection  1', 'change_rules r-goods 1 write', 'keep_closed r-paid 1']);
+});
+
+test('a blocked connection is listed even if the function catches its error', async (t) => {
+  const developer = await addOperator(`developer@${env}`);
+  for (const isShared of [false, true]) {
+    const server = createServer((_, response) => response.end()).listen(0, '127.0.0.2');
+    t.after(() => server.close());
+    await once(server, 'listening');
+    const host = `127.0.0.2:${server.address().port}`;
+    await cli('policy', 'set', `shared_workers=${isShared}`);
+    for (const [allowed, fix] of [['localhost', 'allow_host'], [host, 'keep_blocked']]) {
+      await deploy({ fetcher: `() => fetch('http://${host}').catch((error) => error.cause.code)` }, { allowedHosts: [allowed] });
+      assert.equal((await phone.cloud.callFunction({ name: 'fetcher' })).result, 'EACCES');
+      assert.deepEqual(await refusalsOf(developer, new RegExp(host)), [`${fix} ${host} 1`]);
+    }
+  }
 });
 
 test('a viewer reads no traces and runs no scripts', async () => {

@@ -243,6 +243,7 @@ calls! {
 calls! {
     Connection, pub(crate), CliError, "Traces", TracesClient, yunbase_proto;
     list_failed_requests("ListFailedRequests"): ListFailedRequestsRequest => ListFailedRequestsResponse;
+    list_refusals("ListRefusals"): ListRefusalsRequest => ListRefusalsResponse;
 }
 
 calls! {

@@ -1,6 +1,7 @@
 //! `yunbase doctor`: lists what is unsafe or misconfigured, with the fix for each.
 
 mod chinese;
+mod refusals;
 
 use std::time::Duration;
 
@@ -91,11 +92,17 @@ pub(crate) async fn warn_of_open_functions(connection: &Connection, env: &str) {
             .await
     };
     let Ok(Ok(response)) = tokio::time::timeout(WARNING_TIME_MAX, Box::pin(diagnosed)).await else {
-        return print_note("cannot check which functions are open; run `yunbase doctor`");
+        return print_note(crate::say!(
+            "cannot check which functions are open; run `yunbase doctor`",
+            "无法检查哪些云函数对外开放；请运行 `yunbase doctor`"
+        ));
     };
     for finding in response.into_inner().findings {
         if finding.env == env && OPEN_FUNCTION_CHECKS.contains(&finding.check.as_str()) {
-            print_warning(format_args!("{}; {}", finding.problem, finding.fix));
+            match Language::of_messages().pick(None, chinese::describe(&finding)) {
+                Some(text) => print_warning(text.trim_end()),
+                None => print_warning(format_args!("{}; {}", finding.problem, finding.fix)),
+            }
         }
     }
 }
@@ -112,6 +119,11 @@ async fn print_notes(management: &mut Management, target: &Target, language: Lan
     // These come first, because a node that is busy with scans may not answer the other checks in time.
     for environment in &environments {
         if let Some(note) = index_advice::note(management, environment).await {
+            print_about(&environment.env, &note, language);
+        }
+    }
+    for environment in &environments {
+        if let Some(note) = refusals::note(environment).await {
             print_about(&environment.env, &note, language);
         }
     }

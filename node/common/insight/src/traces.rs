@@ -4,6 +4,7 @@
 //! trace is found by following these names.
 
 mod peers;
+mod refusals;
 mod ring;
 #[doc(hidden)]
 pub mod scans;
@@ -24,7 +25,8 @@ use yunbase_base::retention;
 pub use yunbase_proto::Span;
 use yunbase_proto::Trace;
 
-pub use self::peers::{SpansRequest, forget_on_peers, of_peers, serve_peers};
+pub use self::peers::{SpansRequest, forget_on_peers, of_peers, refusals_of_peers, serve_peers};
+pub use self::refusals::CONNECT;
 use self::ring::Rings;
 use self::scans::Waiters;
 

@@ -73,6 +73,12 @@ impl Enforcer {
         self.shares.waiting(env)
     }
 
+    /// Whether an invoke rule admits `user`.
+    #[doc(hidden)]
+    pub async fn admits(&self, scope: &Scope, rule: &str, user: &EndUser) -> Result<bool, Failure> {
+        Ok(rule == "true" || self.invoke_rules.holds(rule, user, scope.clone()).await?)
+    }
+
     /// Whether an invoke rule admits a new user who has signed in by one of `login_types`.
     pub async fn admits_any(
         &self,

@@ -16,10 +16,10 @@ use tokio::time::{Instant, timeout_at};
 
 use super::hosts::{Allowed, normal};
 use super::limits::Limits;
-use super::{Policy, address, storage};
+use super::{OnBlocked, Policy, address, storage};
 
 /// Mail between servers, which is what spam needs; programs hand in their mail on other ports.
-const MAIL_PORT: u16 = 25;
+pub(super) const MAIL_PORT: u16 = 25;
 /// The setting that [`Policy::allowed`] comes from.
 const ALLOWED_SETTING: &str = "functions_allowed_networks";
 
@@ -133,6 +133,8 @@ pub(super) struct Dialer {
     /// `None` = all hosts.
     hosts: Option<Vec<Allowed>>,
     pub(super) limits: Limits,
+    /// The name of the worker, and who is told of its blocked connections.
+    pub(super) observer: Option<(String, OnBlocked)>,
     look_up: Arc<LookUp>,
     connect: Arc<Connect>,
     lookups: Arc<Semaphore>,
@@ -159,6 +161,7 @@ impl Dialer {
             hosts: (!hosts.is_empty()).then(allowed),
             lookups: Arc::new(Semaphore::new(limits.lookups_max)),
             resolved: Mutex::default(),
+            observer: None,
             limits,
             look_up,
             connect,
@@ -169,7 +172,8 @@ impl Dialer {
     pub(super) async fn dial(&self, target: &Target) -> Result<TcpStream, Refusal> {
         let is_door = self.policy.doors.contains(&target.to_string());
         if !is_door && !self.has_allowed_name(target) {
-            self.check_host(target)?;
+            self.check_host(target)
+                .map_err(|refusal| self.reported(target, refusal))?;
         }
         let deadline = Instant::now() + self.limits.connect_max;
         let late = || self.late(target);
@@ -207,7 +211,7 @@ impl Dialer {
         if let Some(hosts) = &self.hosts
             && !hosts.iter().any(|host| host.matches_name(&target.host))
         {
-            return Err(Refusal::not_listed(&target));
+            return Err(self.reported(&target, Refusal::not_listed(&target)));
         }
         let found = tokio::time::timeout(self.limits.connect_max, self.addresses(&target)).await;
         let found = self.check_addresses(&target, found.map_err(|_| self.late(&target))??)?;
@@ -243,6 +247,13 @@ impl Dialer {
         resolved
             .iter()
             .any(|(address, name)| *address == wanted && storage::is_endpoint(name, target.port))
+    }
+
+    fn reported(&self, target: &Target, refusal: Refusal) -> Refusal {
+        if let Some((worker, tell)) = &self.observer {
+            tell(worker, &target.to_string(), &refusal.why);
+        }
+        refusal
     }
 
     fn late(&self, target: &Target) -> Refusal {
@@ -315,12 +326,13 @@ impl Dialer {
             Some((address, rule)) => {
                 tracing::debug!(%target, %address, rule, "blocked an outbound connection from a function");
                 let net = IpNet::from(address);
-                Err(Refusal::forbidden(
+                let refusal = Refusal::forbidden(
                     target,
                     format_args!(
                         "its address is {address}, which is {rule}. An operator can allow it by adding {net} to {ALLOWED_SETTING}"
                     ),
-                ))
+                );
+                Err(self.reported(target, refusal))
             }
         }
     }

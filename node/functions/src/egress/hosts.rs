@@ -4,6 +4,8 @@ use std::net::IpAddr;
 
 use idna::AsciiDenyList;
 
+use super::dialer::MAIL_PORT;
+
 /// Characters of a name in DNS.
 const NAME_MAX: usize = 253;
 
@@ -63,6 +65,20 @@ pub fn check_host(entry: &str) -> Result<(), String> {
     Allowed::parse(entry).map(drop).ok_or_else(|| {
         format!("{entry:?} is not a valid host; use `api.example.com`, `*.example.com` or `api.example.com:443`, without `https://` or a path")
     })
+}
+
+/// Whether a function's list of hosts lets it connect to `host:port`, or resolve `host`.
+pub fn covers(entries: &[String], target: &str) -> bool {
+    let Some(Allowed { name, port, .. }) = Allowed::parse(target) else {
+        return false;
+    };
+    let mut listed = entries.iter().filter_map(|entry| Allowed::parse(entry));
+    match port {
+        Some(MAIL_PORT) => listed.any(|one| one.matches_name(&name) && one.has_port(MAIL_PORT)),
+        _ if entries.is_empty() => true,
+        Some(port) => listed.any(|one| one.matches(&name, port)),
+        None => listed.any(|one| one.matches_name(&name)),
+    }
 }
 
 /// A name or address as it is compared and looked up: in small letters, in Punycode, without brackets or the dot at the end. `None` =

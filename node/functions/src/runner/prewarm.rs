@@ -19,7 +19,7 @@ use super::preload::Preload;
 use super::{Gateway, RunnerOptions, gateway};
 use crate::activity::Activity;
 use crate::call::Version;
-use crate::egress::Policy;
+use crate::egress::{Egress, Policy};
 use crate::limits::{CRASH_PAUSE, IDLE_START_MAX, RunnerLimits, SPARE_IDLE_MAX, START_PAUSE};
 use crate::sandbox::{Launcher, Priority, SandboxError};
 use crate::worker::{Network, Start, StartPreload, Worker, scripts};
@@ -88,7 +88,7 @@ impl Stock {
 #[derive(Debug)]
 pub(super) struct Prewarmed {
     maker: Arc<Maker>,
-    policy: Arc<Policy>,
+    egress: Arc<Egress>,
     plain: Shelf,
     /// With packages loaded.
     laden: Option<Shelf>,
@@ -279,7 +279,7 @@ impl Prewarmed {
         let laden = laden.then(|| Shelf::fill(&maker, true, None, &mut tasks));
         Ok(Self {
             maker,
-            policy,
+            egress: Egress::new(policy),
             plain,
             laden,
             tasks: Mutex::new(tasks),
@@ -346,8 +346,8 @@ impl Prewarmed {
         &self.maker.budget
     }
 
-    pub(super) fn policy(&self) -> &Arc<Policy> {
-        &self.policy
+    pub(super) fn egress(&self) -> &Arc<Egress> {
+        &self.egress
     }
 
     pub(super) fn len(&self) -> usize {

@@ -105,6 +105,10 @@ pub(super) struct Shared {
 }
 
 impl Family {
+    pub(crate) fn group(&self) -> &str {
+        &self.group.0
+    }
+
     fn of(group: &Group, version: &Version) -> Self {
         let value = |name: &'static str| Some((name, version.environment.get(name)?.clone()));
         let mut allowed_hosts = version.allowed_hosts.clone();
@@ -263,8 +267,10 @@ impl Shared {
         let free = self.free_places(state);
         let lane = state.lanes.entry(id.clone()).or_default();
         if is_new && !lane.admits(&entry, free, Instant::now()) {
-            lane.backlog.overflowed(&lane.waiting, &entry);
             let waiting = lane.waiting.len();
+            if waiting >= free || !lane.pace.is_cold(entry.job.queued) {
+                lane.backlog.overflowed(&lane.waiting, &entry);
+            }
             return entry.refuse(Reason::Overloaded(format!(
                 "this node is at its capacity: {waiting} calls are waiting for a shared worker; retry later"
             )));

@@ -26,7 +26,7 @@ use super::channel::{Closed, HoldMessage, Message, Request, SharedMessage};
 use super::output::Output;
 use super::{Worker, head, timed_out};
 use crate::call::{CallError, Completion, Observed, Reason, Version};
-use crate::egress::Policy;
+use crate::egress::Egress;
 use crate::runner::{Entry, Family, PROCESS_VARIABLES, Seat};
 use crate::sandbox::{PACKAGES_MAX, SandboxError};
 
@@ -111,10 +111,15 @@ impl Worker {
     pub(crate) async fn share(
         &mut self,
         family: &Family,
-        policy: &Arc<Policy>,
+        egress: &Arc<Egress>,
         memory_mib: u32,
     ) -> Result<(), SandboxError> {
-        self.open_egress(policy, &family.allowed_hosts, Some(CONNECTIONS_MAX));
+        self.open_egress(
+            egress,
+            family.group(),
+            &family.allowed_hosts,
+            Some(CONNECTIONS_MAX),
+        );
         self.sandbox.share(memory_mib).await?;
         self.link.requests_max = SHARED_REQUESTS_MAX;
         let share = Share {

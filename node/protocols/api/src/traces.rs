@@ -1,6 +1,8 @@
 //! The gRPC service `Traces`: joins the spans of all nodes with the function log and the access rules.
 
 mod fix;
+mod refusals;
+mod unfixed;
 
 use std::cmp::Reverse;
 use std::collections::{BTreeSet, HashMap, HashSet};
@@ -13,19 +15,21 @@ use yunbase_auth::grpc::Authenticator;
 use yunbase_base::call::Failure;
 use yunbase_base::clock::now_ms;
 use yunbase_base::cluster::map::SharedMap;
-use yunbase_base::collections::FILES;
 use yunbase_base::functions::limits::LOG_PAUSE;
 use yunbase_base::roles::{Action, Place};
 use yunbase_base::system_store::{Scope, SystemStore};
 use yunbase_docdb_core::op::{Op, OpReply};
-use yunbase_faas::FunctionService;
-use yunbase_insight::traces::{FUNCTION, SPANS_MAX, SpansRequest, ids_of, importance, of_peers};
+use yunbase_faas::{FunctionService, NodeFunctions};
+use yunbase_insight::traces::{
+    FUNCTION, SPANS_MAX, SpansRequest, ids_of, importance, of_peers, refusals_of_peers,
+};
 use yunbase_insight::{InsightPeers, Recorder};
 use yunbase_net::status::status_of;
+use yunbase_policy::Enforcer;
 use yunbase_proto::traces_server::{Traces, TracesServer};
 use yunbase_proto::{
-    GetTraceRequest, ListFailedRequestsRequest, ListFailedRequestsResponse,
-    SearchFunctionLogsRequest, SearchFunctionLogsResponse, Span, Trace,
+    GetTraceRequest, ListFailedRequestsRequest, ListFailedRequestsResponse, ListRefusalsRequest,
+    ListRefusalsResponse, SearchFunctionLogsRequest, SearchFunctionLogsResponse, Span, Trace,
 };
 use yunbase_protocol::proto::{FunctionLogEntry, FunctionLogsRequest};
 
@@ -43,6 +47,8 @@ pub struct TraceService {
     pub others: InsightPeers,
     pub map: SharedMap,
     pub functions: FunctionService,
+    pub deployed: NodeFunctions,
+    pub enforcer: Arc<Enforcer>,
     /// Reads the documents of environments.
     pub documents: SystemStore,
     pub authenticator: Authenticator,
@@ -74,16 +80,21 @@ impl TraceService {
                 .admitted
                 .access
                 .allows(Action::DataRead, Place::Cluster),
-            ids: Vec::new(),
+            ..SpansRequest::default()
         };
         Ok((query, call.scope))
+    }
+
+    fn other_nodes(&self) -> BTreeSet<u64> {
+        let mut nodes: BTreeSet<u64> = self.map.get().nodes.keys().copied().collect();
+        nodes.remove(&self.recorder.node());
+        nodes
     }
 
     /// The spans of all nodes, one for each request.
     async fn gather(&self, query: &SpansRequest) -> Trace {
         let parts = of_peers(&self.others, query).await;
-        let mut silent: BTreeSet<u64> = self.map.get().nodes.keys().copied().collect();
-        silent.remove(&self.recorder.node());
+        let mut silent = self.other_nodes();
         let mut trace = self.recorder.traces.find(query, now_ms());
         for (node, part) in parts {
             silent.remove(&node);
@@ -102,7 +113,7 @@ impl TraceService {
                 || !calls.contains(&(span.node, span.request_id.clone()))
         });
         for span in &mut trace.spans {
-            fix::of(span).unwrap_or_default().clone_into(&mut span.fix);
+            fix::name(span);
             if !trace.keeps_payloads || query.ids.is_empty() {
                 (span.event, span.result) = Default::default();
             }
@@ -145,6 +156,7 @@ impl TraceService {
             )
         });
         self.add_rules(scope, &mut trace.spans).await;
+        self.keep_handlers_closed(scope, &mut trace.spans).await;
         Ok(trace)
     }
 
@@ -191,8 +203,7 @@ impl TraceService {
         let mut known = HashMap::new();
         for span in spans {
             let collection = match span.fix.as_str() {
-                fix::RULES => span.target.clone(),
-                fix::FILE_RULES => FILES.to_owned(),
+                fix::RULES | fix::FILE_RULES => span.subject.clone(),
                 _ => continue,
             };
             if !known.contains_key(&collection) {
@@ -283,12 +294,38 @@ impl Traces for TraceService {
         Ok(Response::new(stream::iter(messages).boxed()))
     }
 
+    async fn list_refusals(
+        &self,
+        request: Request<ListRefusalsRequest>,
+    ) -> Result<Response<ListRefusalsResponse>, Status> {
+        let env = &request.get_ref().env;
+        let (_, scope) = self.admit(&request, "Traces/ListRefusals", env).await?;
+        let mut silent = self.other_nodes();
+        let mut spans = self.recorder.traces.refusals(env, now_ms());
+        for (node, part) in refusals_of_peers(&self.others, env).await {
+            silent.remove(&node);
+            spans.extend(part);
+        }
+        spans.retain_mut(|(span, _)| {
+            fix::name(span);
+            refusals::LISTED.contains(&span.fix.as_str())
+        });
+        let unfixed = Box::pin(self.unfixed(&scope, spans)).await;
+        let unfixed = unfixed.map_err(|failure| status_of(failure, &scope.request_id))?;
+        let (refusals, omitted) = refusals::list(&unfixed);
+        Ok(Response::new(ListRefusalsResponse {
+            refusals,
+            omitted,
+            silent_nodes: silent.into_iter().collect(),
+        }))
+    }
+
     async fn list_failed_requests(
         &self,
         request: Request<ListFailedRequestsRequest>,
     ) -> Result<Response<ListFailedRequestsResponse>, Status> {
         let ListFailedRequestsRequest { env, limit } = request.get_ref();
-        let (query, _) = self
+        let (query, scope) = self
             .admit(&request, "Traces/ListFailedRequests", env)
             .await?;
         let Trace {
@@ -301,6 +338,7 @@ impl Traces for TraceService {
             0 => FAILURES_DEFAULT,
             limit => limit.min(SPANS_MAX),
         });
+        self.keep_handlers_closed(&scope, &mut spans).await;
         Ok(Response::new(ListFailedRequestsResponse {
             spans,
             silent_nodes,

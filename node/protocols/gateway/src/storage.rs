@@ -284,7 +284,8 @@ impl<'a> FileCalls<'a> {
         default: &DefaultLife,
     ) -> StorageResult<Link> {
         let path = self.path_of(id)?;
-        let record = self.readable(&path).await?;
+        let record = self.readable(&path).await;
+        let record = record.inspect_err(|error| self.trace_denial("storage.read", &path, error))?;
         let limits = self.door.files.limits();
         let longest = limits.download_link_life_max.as_secs();
         let default = if record.is_private() {
@@ -345,7 +346,24 @@ impl<'a> FileCalls<'a> {
 
     /// Deletes the file of an id.
     async fn delete(&self, id: &str) -> StorageResult<()> {
-        self.delete_at(&self.path_of(id)?).await
+        let path = self.path_of(id)?;
+        let deleted = self.delete_at(&path).await;
+        deleted.inspect_err(|error| self.trace_denial("storage.delete", &path, error))
+    }
+
+    /// A request for several files succeeds even if some are denied, so each of those gets its own span.
+    fn trace_denial(&self, action: &str, path: &FilePath, error: &StorageError) {
+        if let StorageError::Denied(message) = error {
+            let failure = Failure::new(ErrorCode::StorageExceedAuthority, message, Retry::Never);
+            let (Scope { env, request_id }, path) = (&self.scope, path.to_string());
+            self.state.recorder.traces.add_refusal(
+                env,
+                self.caller,
+                request_id,
+                (action, &path),
+                &failure,
+            );
+        }
     }
 
     /// Deletes a file.

@@ -13,10 +13,11 @@ use ipnet::IpNet;
 use tokio::sync::Mutex;
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::identity::DataDir;
-use yunbase_functions::egress::Policy;
+use yunbase_functions::egress::{OnBlocked, Policy};
 use yunbase_functions::limits::RunnerLimits;
 use yunbase_functions::sandbox::{Isolation, Protection, ProtectionState};
 use yunbase_functions::{Gateway, Runner, RunnerFacts, RunnerOptions};
+use yunbase_insight::Recorder;
 use yunbase_net::peer_proto::{FunctionsReport, ProtectionReport};
 
 use self::probe::Occasion;
@@ -115,6 +116,7 @@ struct Inner {
     /// The started runner, readable without a lock.
     runner: std::sync::OnceLock<Runner>,
     python: std::sync::OnceLock<PathBuf>,
+    on_blocked: std::sync::OnceLock<OnBlocked>,
     /// Of the node and its workers together.
     memory_mib: std::sync::OnceLock<u64>,
     report: parking_lot::Mutex<FunctionsReport>,
@@ -141,6 +143,7 @@ impl Engine {
             state: Mutex::default(),
             runner: std::sync::OnceLock::new(),
             python: std::sync::OnceLock::new(),
+            on_blocked: std::sync::OnceLock::new(),
             memory_mib: std::sync::OnceLock::new(),
             report: parking_lot::Mutex::default(),
             missing_runtime: parking_lot::Mutex::default(),
@@ -158,6 +161,17 @@ impl Engine {
 
     pub(crate) fn use_python(&self, interpreter: PathBuf) {
         self.0.python.get_or_init(|| interpreter);
+    }
+
+    /// Records each blocked connection as a span, because a function may catch the error.
+    pub(crate) fn trace_blocked(&self, recorder: Arc<Recorder>) {
+        let tell: OnBlocked = Arc::new(move |worker: &str, host: &str, why: &str| {
+            // The id of a version is `ENV/FUNCTION@…`, and a group is `ENV/…`.
+            let (env, rest) = worker.split_once('/').unwrap_or_default();
+            let (function, _) = rest.split_once('@').unwrap_or_default();
+            recorder.traces.add_blocked(env, function, host, why);
+        });
+        self.0.on_blocked.get_or_init(|| tell);
     }
 
     pub(crate) fn limit_memory(&self, total_mib: u64) {
@@ -215,6 +229,9 @@ impl Engine {
         });
         let runner = runner.await.map_err(|error| error.to_string())?;
         runner.keep_findings_in(options.folder.join("findings"));
+        if let Some(tell) = self.0.on_blocked.get() {
+            runner.on_blocked(tell.clone());
+        }
         if let Some(total_mib) = self.0.memory_mib.get() {
             runner.limit_memory(*total_mib);
         }

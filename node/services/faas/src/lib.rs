@@ -18,6 +18,7 @@ mod clock_steps;
 mod cluster_clock;
 mod config;
 mod deploy;
+mod deployed;
 mod engine;
 mod fences;
 mod first_attempts;
@@ -52,6 +53,8 @@ mod trigger_fixture;
 #[doc(hidden)]
 pub use changes::RestoredTrigger;
 pub use changes::position as change_log_position;
+#[doc(hidden)]
+pub use deployed::Deployed;
 pub use engine::{EngineConfig, EngineOptions};
 pub use handlers::{Exposure, Handler};
 pub use peer_client::PeerFunctions;

@@ -34,6 +34,7 @@ use crate::calls::{self, Calls};
 use crate::clock_steps::{ClockSteps, Earliest, Latest};
 use crate::cluster_clock::ClusterClock;
 use crate::deploy::{self, Deployer, Live, WarmUp};
+use crate::deployed::{Deployed, describe};
 use crate::engine::{Engine, EngineOptions};
 use crate::fences::{Fences, isolation_of};
 use crate::first_attempts::FirstAttempts;
@@ -162,6 +163,7 @@ impl NodeFunctions {
         let in_use = InUse::open(options.folder.join("in-use"));
         let warm_up = Arc::new(WarmUp::of(in_use.list()));
         let engine = Engine::new(options, map.clone(), gateway);
+        engine.trace_blocked(recorder.clone());
         let sharing = Sharing::new(map.clone(), packages.clone(), engine.clone());
         let keys = FunctionKeys::of_cluster(map.clone());
         let steps = ClockSteps::of(clock.clone());
@@ -364,6 +366,17 @@ impl NodeFunctions {
     ) -> Result<Vec<Exposure>, Failure> {
         let functions = self.deployer.list(scope).await?;
         Box::pin(self.calls.parts().exposures(scope, &functions, with_openid)).await
+    }
+
+    /// The live functions of an environment, with the exposure of those in `examined`.
+    #[doc(hidden)]
+    pub async fn deployed(
+        &self,
+        scope: &Scope,
+        examined: &[String],
+    ) -> Result<Vec<Deployed>, Failure> {
+        let lives = self.deployer.list(scope).await?;
+        Box::pin(describe(self.calls.parts(), scope, lives, examined)).await
     }
 
     /// The role, such as payment callback, for which a function has the invoke rule of triggered functions.

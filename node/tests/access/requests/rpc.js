@@ -262,6 +262,7 @@ const ofEnvironment = {
 
   'Traces/GetTrace': { prepare: () => manage('Functions/Invoke', { env, name: 'coupon' }), message: ({ entry }) => ({ requestId: entry.requestId }) },
   'Traces/ListFailedRequests': { message: { limit: 1 } },
+  'Traces/ListRefusals': { message: {} },
   'Traces/SearchFunctionLogs': { send: (caller) => rpcStream(caller, 'Traces/SearchFunctionLogs', { env, name: 'coupon', limit: 1 }) },
 
   'Trials/RunScript': { message: { script: 'db.collection("orders").get()' }, shows },

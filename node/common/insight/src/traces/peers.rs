@@ -8,7 +8,7 @@ use tonic::{Request, Response, Status};
 use yunbase_base::clock::now_ms;
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_net::peers::PeerAuth;
-use yunbase_proto::Trace;
+use yunbase_proto::{Span, Trace};
 
 pub use self::proto::SpansRequest;
 use self::proto::spans_client::SpansClient;
@@ -31,6 +31,32 @@ mod proto {
 
 /// The spans of the other nodes that respond, with the id of each node.
 pub async fn of_peers(peers: &InsightPeers, query: &SpansRequest) -> Vec<(u64, Trace)> {
+    let answers = ask(peers, query).await.into_iter();
+    answers.map(|(node, trace, _)| (node, trace)).collect()
+}
+
+/// [`super::Traces::refusals`] of the other nodes that respond. An older node returns other failures too.
+pub async fn refusals_of_peers(peers: &InsightPeers, env: &str) -> Vec<(u64, Vec<(Span, u32)>)> {
+    let query = SpansRequest {
+        env: env.to_owned(),
+        refusals: true,
+        ..SpansRequest::default()
+    };
+    let answers = ask(peers, &query).await.into_iter();
+    let counted = answers.map(|(node, mut trace, mut counts)| {
+        if counts.is_empty() {
+            // An older node returns both the call of a function and its request.
+            trace
+                .spans
+                .retain(|span| !span.action.starts_with("functions."));
+            counts.resize(trace.spans.len(), 1);
+        }
+        (node, trace.spans.into_iter().zip(counts).collect())
+    });
+    counted.collect()
+}
+
+async fn ask(peers: &InsightPeers, query: &SpansRequest) -> Vec<(u64, Trace, Vec<u32>)> {
     let answers = peers.ask_by(|channel| {
         let (mut client, query) = (
             SpansClient::new(channel).max_decoding_message_size(MESSAGE_BYTES_MAX),
@@ -39,7 +65,11 @@ pub async fn of_peers(peers: &InsightPeers, query: &SpansRequest) -> Vec<(u64, T
         async move { client.find(query).await }
     });
     let decoded = |(node, response): (u64, SpansResponse)| {
-        Some((node, Trace::decode(&*response.answer).ok()?))
+        Some((
+            node,
+            Trace::decode(&*response.answer).ok()?,
+            response.counts,
+        ))
     };
     answers.await.into_iter().filter_map(decoded).collect()
 }
@@ -73,12 +103,21 @@ impl Spans for PeerService {
         &self,
         request: Request<SpansRequest>,
     ) -> Result<Response<SpansResponse>, Status> {
-        let answer = self
-            .0
-            .traces
-            .find(request.get_ref(), now_ms())
-            .encode_to_vec();
-        Ok(Response::new(SpansResponse { answer }))
+        let (traces, query) = (&self.0.traces, request.get_ref());
+        let (trace, counts) = if query.refusals {
+            let (spans, counts) = traces.refusals(&query.env, now_ms()).into_iter().unzip();
+            (
+                Trace {
+                    spans,
+                    ..Trace::default()
+                },
+                counts,
+            )
+        } else {
+            (traces.find(query, now_ms()), Vec::new())
+        };
+        let answer = trace.encode_to_vec();
+        Ok(Response::new(SpansResponse { answer, counts }))
     }
 
     async fn forget(

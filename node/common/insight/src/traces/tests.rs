@@ -31,6 +31,7 @@ fn query(env: &str, ids: &[&str]) -> SpansRequest {
     SpansRequest {
         env: env.into(),
         with_unplaced: false,
+        refusals: false,
         ids: ids.iter().map(|id| (*id).to_owned()).collect(),
     }
 }
@@ -138,4 +139,30 @@ fn forgetting_a_user_removes_her_calls_and_what_they_called() {
     traces.forget("demo", &["ann".to_owned()]);
     let ids = ["query", "nested", "hers", "failed", "his"];
     assert_eq!(found(&traces, "demo", &ids), ["his"]);
+}
+
+#[test]
+fn frequent_refusals_and_invented_names_hide_no_other_refusal() {
+    let traces = Traces::new(1);
+    let refuse = |code: ErrorCode, target: &str| {
+        let span = Span {
+            target: target.into(),
+            ..request("r", "", code.as_str())
+        };
+        add(&traces, "shop", span);
+    };
+    refuse(ErrorCode::DatabasePermissionDenied, "rare");
+    for number in 0..600 {
+        refuse(ErrorCode::DatabasePermissionDenied, "frequent");
+        refuse(ErrorCode::FunctionNotFound, &number.to_string());
+        refuse(ErrorCode::SysErr, "failed");
+    }
+    let found = traces.refusals("shop", NOW_MS);
+    let count = |target: &str| Some(found.iter().find(|(span, _)| span.target == target)?.1);
+    assert_eq!(
+        ["rare", "frequent", "failed"].map(count),
+        [Some(1), Some(600), None]
+    );
+    assert_eq!(found.len(), 2 + refusals::PER_CODE_MAX);
+    assert_eq!(traces.refusals("shop", NOW_MS + LIFE_MS), []);
 }

@@ -67,7 +67,7 @@ impl Place {
             match worker
                 .load(
                     &self.version,
-                    prewarmed.policy(),
+                    prewarmed.egress(),
                     compiled,
                     self.host.as_deref(),
                 )

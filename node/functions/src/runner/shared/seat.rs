@@ -56,8 +56,8 @@ impl Seat {
         for _ in 0..GONE_MAX {
             let shared = async {
                 let mut worker = pool.prewarmed().take_to_share(first).await?;
-                let policy = pool.prewarmed().policy();
-                worker.share(self.family(), policy, memory_mib).await?;
+                let egress = pool.prewarmed().egress();
+                worker.share(self.family(), egress, memory_mib).await?;
                 Ok::<_, crate::sandbox::SandboxError>(worker)
             };
             match shared.await {
@@ -112,7 +112,11 @@ impl Seat {
 
     /// The worker has been given a version.
     pub(crate) fn defined(&self, version: &Arc<Version>) {
-        if let Some(worker) = self.shared.state.lock().workers.get_mut(&self.number) {
+        let mut state = self.shared.state.lock();
+        if let Some(lane) = state.lanes.get_mut(&self.lane) {
+            lane.pace.loading(Instant::now());
+        }
+        if let Some(worker) = state.workers.get_mut(&self.number) {
             worker.versions.push(version.clone());
             if !worker.packages.contains(&version.package) {
                 worker.packages.push(version.package.clone());

@@ -14,6 +14,7 @@ use yunbase_auth::Auth;
 use yunbase_auth::lease::{Holder, Lapse, Leases};
 use yunbase_base::call::{Caller, Failure};
 use yunbase_base::error_code::ErrorCode;
+use yunbase_base::ids::request_id;
 use yunbase_base::roles::Action;
 use yunbase_realtime::access::{Access, Grant, KeysOnly, Standing};
 use yunbase_router::Router;
@@ -66,6 +67,11 @@ impl Access for ByRules {
                     version,
                 }),
                 Err(mut failure) => {
+                    let (traces, watch) = (
+                        &self.router.recorder().traces,
+                        ("database.watch", collection),
+                    );
+                    traces.add_refusal(env, caller, &request_id(), watch, &failure);
                     if failure.code == DENIED {
                         failure.code = ErrorCode::CollectionPermissionDenied.into();
                     }

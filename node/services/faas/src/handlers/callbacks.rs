@@ -62,6 +62,21 @@ impl Parts {
         Ok(BTreeSet::new())
     }
 
+    /// Whether deployed code names `version` as a callback, and it does not test where a notice comes from. No order is needed.
+    pub(crate) async fn awaits_notices(
+        &self,
+        scope: &Scope,
+        version: &VersionRecord,
+    ) -> Result<bool, Failure> {
+        let code = self.packages.mentions(&scope.env, version).await?;
+        Ok(!code.has(Sign::TestsPaySource)
+            && self
+                .named_callbacks(scope)
+                .await?
+                .callbacks
+                .contains(&version.function))
+    }
+
     /// Whether deployed code shows that `version` is a payment callback. An order does not: a user may have chosen the name in it.
     pub(super) async fn is_meant_as_callback(
         &self,

@@ -1,0 +1,102 @@
+//! Records the refusals that are not the outcome of a request, and counts equal refusals so that a frequent one hides no other.
+
+use std::collections::{HashMap, HashSet};
+use std::time::Duration;
+
+use yunbase_base::call::{Caller, Failure};
+use yunbase_base::clock::now_ms;
+use yunbase_base::error_code::ErrorCode;
+use yunbase_base::{ids, retention};
+
+use super::{FUNCTION, LIFE_MS, Span, Traces, fail, span_of};
+
+/// The action of a function's blocked connection.
+pub const CONNECT: &str = "connect";
+/// Its code, as the function sees it.
+const BLOCKED: &str = "EACCES";
+const CODES: [&str; 6] = [
+    ErrorCode::DatabaseCollectionNotExist.as_str(),
+    ErrorCode::DatabasePermissionDenied.as_str(),
+    ErrorCode::FunctionNotFound.as_str(),
+    ErrorCode::PermissionDenied.as_str(),
+    ErrorCode::StorageExceedAuthority.as_str(),
+    BLOCKED,
+];
+/// The different refusals of one code that a node returns. Invented names thus displace only other missing names.
+pub(super) const PER_CODE_MAX: usize = 200;
+
+impl Traces {
+    /// Records the refusal of a watch, or of one file in a request for several.
+    pub fn add_refusal(
+        &self,
+        env: &str,
+        caller: &Caller,
+        request_id: &str,
+        (action, target): (&str, &str),
+        failure: &Failure,
+    ) {
+        if !CODES.contains(&failure.code.as_ref()) || !self.is_on(env) {
+            return;
+        }
+        let mut span = Span {
+            request_id: request_id.to_owned(),
+            action: action.to_owned(),
+            target: target.to_owned(),
+            ..span_of(caller)
+        };
+        fail(&mut span, failure);
+        self.add(env, span, Duration::ZERO, now_ms());
+    }
+
+    /// Records a blocked connection. `function` is empty if it came from a shared worker.
+    pub fn add_blocked(&self, env: &str, function: &str, host: &str, message: &str) {
+        if !self.is_on(env) {
+            return;
+        }
+        let span = Span {
+            request_id: ids::request_id(),
+            action: CONNECT.to_owned(),
+            target: host.to_owned(),
+            caller_kind: FUNCTION.to_owned(),
+            caller: function.to_owned(),
+            code: BLOCKED.to_owned(),
+            message: message.to_owned(),
+            ..Span::default()
+        };
+        self.add(env, span, Duration::ZERO, now_ms());
+    }
+
+    /// The latest of each set of equal refusals, without payloads, and the size of that set. Newest first.
+    pub fn refusals(&self, env: &str, now_ms: i64) -> Vec<(Span, u32)> {
+        let mut all = Vec::new();
+        self.failures.lock().copy_to(env, &mut all);
+        let since_ms = now_ms - retention::limited_ms(LIFE_MS);
+        all.retain(|span| span.started_at_ms >= since_ms && CODES.contains(&span.code.as_str()));
+        let calls = all.iter().filter(|span| span.action == FUNCTION);
+        let calls: HashSet<_> = calls.map(|span| (&span.request_id, &span.code)).collect();
+        let mut found: Vec<(Span, u32)> = Vec::new();
+        let (mut positions, mut per_code) = (HashMap::<_, usize>::new(), HashMap::new());
+        for span in all.iter().rev() {
+            // The gateway also records a request whose function call failed.
+            if span.action != FUNCTION && calls.contains(&(&span.request_id, &span.code)) {
+                continue;
+            }
+            let is_file = span.code == ErrorCode::StorageExceedAuthority.as_str();
+            let target = (!is_file).then_some(&span.target);
+            let function = (span.action == CONNECT).then_some(&span.caller);
+            let caller = (&span.caller_kind, &span.login_type, function);
+            let key = (&span.action, target, &span.message, caller);
+            let listed = per_code.entry(&span.code).or_insert(0);
+            if let Some(&position) = positions.get(&key) {
+                found[position].1 += 1;
+            } else if *listed < PER_CODE_MAX {
+                *listed += 1;
+                positions.insert(key, found.len());
+                let mut latest = Span::clone(span);
+                (latest.event, latest.result) = Default::default();
+                found.push((latest, 1));
+            }
+        }
+        found
+    }
+}

@@ -1,0 +1,180 @@
+//! Compares refusals with the environment as it is now: drops those that have been fixed, and finds the functions that must stay closed.
+
+use std::collections::{HashMap, HashSet};
+use std::time::Duration;
+
+use bson::doc;
+use yunbase_base::audit::record::{AuditRecord, ENV_AUDIT};
+use yunbase_base::call::{EndUser, Failure, LoginType, VISITOR_PREFIX};
+use yunbase_base::system_store::{Scope, unexpected};
+use yunbase_docdb_core::op::{Op, OpReply};
+use yunbase_faas::{Deployed, Exposure};
+use yunbase_proto::Span;
+
+use super::refusals::Refused;
+use super::{TraceService, fix};
+
+const RULE_CHANGES_MAX: usize = 1000;
+/// Failed requests must be listed even while the environment cannot be read.
+const EXAMINE_TIME_MAX: Duration = Duration::from_secs(5);
+
+impl TraceService {
+    /// Replaces the advice to open a function that would trust a forged event. If that cannot be checked, there is no advice.
+    pub(super) async fn keep_handlers_closed(&self, scope: &Scope, spans: &mut [Span]) {
+        let names = refused_functions(spans.iter());
+        if names.is_empty() {
+            return;
+        }
+        let deployed = Box::pin(self.deployed.deployed(scope, &names));
+        let deployed = tokio::time::timeout(EXAMINE_TIME_MAX, deployed).await;
+        let deployed = deployed.ok().and_then(Result::ok).unwrap_or_default();
+        for span in spans.iter_mut().filter(|span| span.fix == fix::INVOKE_RULE) {
+            match exposure_of(&deployed, span) {
+                Some(exposure) => keep_closed_if_handler(span, exposure),
+                None => span.fix.clear(),
+            }
+        }
+    }
+
+    pub(super) async fn unfixed(
+        &self,
+        scope: &Scope,
+        spans: Vec<(Span, u32)>,
+    ) -> Result<Vec<Refused>, Failure> {
+        let Some(since_ms) = spans.iter().map(|(span, _)| span.started_at_ms).min() else {
+            return Ok(Vec::new());
+        };
+        let names = refused_functions(spans.iter().map(|(span, _)| span));
+        let deployed = self.deployed.deployed(scope, &names).await?;
+        let collections = self.collections(scope).await?;
+        let rule_changes = self.rule_changes(scope, since_ms).await?;
+        let policy = self.map.policy(&scope.env).unwrap_or_default();
+        let mut unfixed = Vec::new();
+        for (mut span, count) in spans {
+            // The query is not kept, so it cannot be tried again. If the new rules refuse it too, it returns.
+            let has_same_rules = rule_changes
+                .get(&span.subject)
+                .is_none_or(|at_ms| *at_ms <= span.started_at_ms);
+            let is_deployed = deployed.iter().any(|one| one.name == span.subject);
+            let mut is_closed = false;
+            let remains = match span.fix.as_str() {
+                fix::CREATE_COLLECTION => !collections.contains(&span.subject),
+                fix::DEPLOY_FUNCTION => !is_deployed,
+                fix::RULES => has_same_rules && collections.contains(&span.subject),
+                fix::FILE_RULES => has_same_rules,
+                fix::CHANGE_REQUEST => collections.contains(&span.subject),
+                fix::KEEP_CLOSED => is_deployed,
+                fix::ALLOW_HOST | fix::MAIL_PORT => is_still_blocked(&deployed, &span),
+                fix::INVOKE_RULE => {
+                    let Some(exposure) = exposure_of(&deployed, &span) else {
+                        continue;
+                    };
+                    let (_, rule) = policy.invoke_rule(&exposure.function, exposure.is_triggered);
+                    is_closed = exposure.is_triggered || rule == "false";
+                    keep_closed_if_handler(&mut span, exposure);
+                    match user_of(&span) {
+                        Some(user) => !self
+                            .enforcer
+                            .admits(scope, rule, &user)
+                            .await
+                            .unwrap_or(false),
+                        None => rule != "true",
+                    }
+                }
+                // Allowing a network takes a restart, which clears the node's spans.
+                _ => true,
+            };
+            if remains {
+                unfixed.push(Refused {
+                    latest: span,
+                    count,
+                    is_closed,
+                });
+            }
+        }
+        Ok(unfixed)
+    }
+
+    async fn collections(&self, scope: &Scope) -> Result<HashSet<String>, Failure> {
+        let OpReply::Described { documents } =
+            self.documents.run(scope, Op::ListCollections).await?
+        else {
+            return Err(unexpected());
+        };
+        let names = documents.iter().filter_map(|one| one.get_str("name").ok());
+        Ok(names.map(str::to_owned).collect())
+    }
+
+    /// When the rules of each collection were last set.
+    async fn rule_changes(
+        &self,
+        scope: &Scope,
+        since_ms: i64,
+    ) -> Result<HashMap<String, i64>, Failure> {
+        let filter = doc! { "at_ms": { "$gte": since_ms }, "action": "rules.set", "outcome": "ok" };
+        let page = self.documents.page::<AuditRecord>(
+            scope,
+            ENV_AUDIT,
+            filter,
+            &[],
+            Vec::new(),
+            RULE_CHANGES_MAX,
+        );
+        let mut changes = page.await?.records;
+        changes.sort_by_key(|change| change.at_ms);
+        Ok(changes
+            .into_iter()
+            .map(|change| (change.target, change.at_ms))
+            .collect())
+    }
+}
+
+fn refused_functions<'a>(spans: impl Iterator<Item = &'a Span>) -> Vec<String> {
+    let refused = spans.filter(|span| span.fix == fix::INVOKE_RULE);
+    refused.map(|span| span.subject.clone()).collect()
+}
+
+fn exposure_of<'a>(deployed: &'a [Deployed], span: &Span) -> Option<&'a Exposure> {
+    deployed
+        .iter()
+        .find(|one| one.name == span.subject)?
+        .exposure
+        .as_ref()
+}
+
+fn keep_closed_if_handler(span: &mut Span, exposure: &Exposure) {
+    if exposure.handler.is_some() || exposure.serves_callback {
+        fix::KEEP_CLOSED.clone_into(&mut span.fix);
+        fix::cut_way_to_open(&mut span.message);
+    }
+}
+
+fn user_of(span: &Span) -> Option<EndUser> {
+    let (openid, login_type) = match span.caller_kind.as_str() {
+        "visitor" => (VISITOR_PREFIX, LoginType::Anonymous),
+        _ => (
+            span.openid.as_str(),
+            LoginType::ALL
+                .into_iter()
+                .find(|one| one.as_str() == span.login_type)?,
+        ),
+    };
+    Some(EndUser {
+        uid: span.caller.clone(),
+        openid: openid.to_owned(),
+        login_type,
+        session: String::new(),
+    })
+}
+
+/// A shared worker does not say which of its functions connected. Then any function that has since listed the host is taken for it.
+fn is_still_blocked(deployed: &[Deployed], span: &Span) -> bool {
+    let candidates = deployed
+        .iter()
+        .filter(|one| span.caller.is_empty() || one.name == span.caller);
+    let (allowing, blocking): (Vec<_>, Vec<_>) =
+        candidates.partition(|one| one.may_connect(&span.subject));
+    let has_listed =
+        |one: &&Deployed| !one.allowed_hosts.is_empty() && one.created_at_ms >= span.started_at_ms;
+    !blocking.is_empty() && !allowing.iter().any(has_listed)
+}
