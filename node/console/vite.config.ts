@@ -1,4 +1,6 @@
+import { createHash } from 'node:crypto';
 import { realpathSync } from 'node:fs';
+import { relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import react from '@vitejs/plugin-react';
 import { defineConfig, type Plugin } from 'vite';
@@ -26,6 +28,29 @@ function nameLaterFiles(): Plugin {
   };
 }
 
+/** The texts of other pages that the home page shows too. */
+const FIRST_WORDS: Record<string, string[]> = { access: ['acts', 'audit'], cluster: ['calm', 'events', 'findings'] };
+
+/** Splits those files of translations: `?first.json` imports these texts, and `?rest.json` the others. */
+function splitWords(): Plugin {
+  return {
+    name: 'split-words',
+    enforce: 'pre',
+    transform(json, id) {
+      const [, page = '', part] = /(\w+)\.json\?(first|rest)\.json$/.exec(id) ?? [];
+      const first = FIRST_WORDS[page];
+      if (!first) return undefined;
+      const kept = Object.entries(JSON.parse(json)).filter(([key]) => first.includes(key) === (part === 'first'));
+      return JSON.stringify(Object.fromEntries(kept));
+    },
+  };
+}
+
+/** Vite's own class names end in a line number, which compresses badly. */
+function className(name: string, file: string): string {
+  return `_${createHash('sha256').update(relative(src, file)).digest('base64url').slice(0, 5)}_${name}`;
+}
+
 /** What a node says with the page, so that tests of its parts find what the policy forbids: `node/src/console.rs`. */
 const TEST_NONCE = 'dGVzdHM=';
 const policy = [
@@ -47,8 +72,9 @@ function fixNonce(): Plugin {
 
 export default defineConfig(({ mode }) => ({
   base: '/console/',
-  plugins: [react(), nameLaterFiles(), mode === 'parts' && fixNonce()],
+  plugins: [react(), nameLaterFiles(), splitWords(), mode === 'parts' && fixNonce()],
   preview: { headers: { 'content-security-policy': policy } },
+  css: { modules: { generateScopedName: className } },
   resolve: { alias: { '@': src } },
   build: {
     outDir: process.env.YUNBASE_CONSOLE_OUT ?? 'dist',

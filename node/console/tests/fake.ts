@@ -105,6 +105,7 @@ const defaults: Answers = {
   'Insight/FunctionFigures': () => ({ functions: [] }),
   'Insight/Series': series,
   'QueryAdvice/ListAdvisedQueries': () => ({ queries: [] }),
+  'Traces/ListRefusals': () => ({ refusals: [], omitted: 0, silentNodes: [] }),
   'Storage/Usage': () => ({ files: 0, bytes: 0, deletedFiles: 0, deletedBytes: 0, unfinishedParts: 0, unfinishedBytes: 0 }),
 };
 

@@ -2142,6 +2142,19 @@ export interface ListPushAppsResponse {
   url: string;
 }
 
+export interface ListRefusalsRequest {
+  env?: string | undefined;
+}
+
+export interface ListRefusalsResponse {
+  /** Those with the same fix are adjacent; at most 20 for each fix. */
+  refusals: Refusal[];
+  /** At least this many were left out. */
+  omitted: number;
+  /** Nodes that did not respond. Their refusals are missing. */
+  silentNodes: number[];
+}
+
 export interface ListRefusedPayNoticesResponse {
   notices: RefusedPayNotice[];
   /** Whether another page follows. */
@@ -2735,6 +2748,22 @@ export type RecordDrillResponse = Record<string, never>;
 
 export interface RefreshRequest {
   refreshToken?: string | undefined;
+}
+
+/** Requests that were refused for the same reason. Anybody can cause one, so never apply its fix automatically. */
+export interface Refusal {
+  /** As in `Span`. */
+  fix: string;
+  /** The collection, function or host. Empty for missing collections and functions with long names or unusual characters. */
+  subject: string;
+  /** The start of the error message. Empty for missing collections and functions. */
+  reason: string;
+  /** What to consider before applying the fix: `anonymous`, `write`, `closed_collection`, `closed_function`, `server_only` or empty. */
+  caution: string;
+  count: number;
+  lastAtMs: number;
+  /** One of the requests. Empty if its id has unusual characters. */
+  requestId: string;
 }
 
 export interface RefusedPayNotice {
@@ -3660,9 +3689,12 @@ export interface Span {
   rules: string;
   /**
    * If a fix is known: `create_collection`, `change_rules`, `change_file_rules`, `change_invoke_rule`, `add_index`,
-   * `deploy_function`, `name_environment` or `raise_quota`.
+   * `deploy_function`, `name_environment`, `raise_quota`, `change_request`, `allow_host`, `allow_network`, `change_mail_port`,
+   * `keep_closed` or `keep_blocked`.
    */
   fix: string;
+  /** The collection, function or host that the fix applies to. For a join, it can differ from `target`. */
+  subject: string;
 }
 
 export interface StartRestoreRequest {
@@ -4529,6 +4561,8 @@ export interface Methods {
   'Traces/GetTrace': { request: GetTraceRequest; answer: Trace };
   /** Returns the latest failed requests and function calls, newest first. */
   'Traces/ListFailedRequests': { request: ListFailedRequestsRequest; answer: ListFailedRequestsResponse };
+  /** Returns what the nodes have refused within the last day, grouped, without what has been fixed since. */
+  'Traces/ListRefusals': { request: ListRefusalsRequest; answer: ListRefusalsResponse };
   /** Runs one statement such as `db.collection("orders").where({paid: false}).get()`. The text is parsed and never executed. */
   'Trials/RunScript': { request: RunScriptRequest; answer: RunScriptResponse };
   /** Calls a function as the user's own app would, subject to the invoke rule. */

@@ -74,6 +74,8 @@ export function usePreferences(): Preferences {
   return useSyncExternalStore(subscribe, preferences);
 }
 
+export const useUtc = (): boolean => usePreferences().timeZone === 'UTC';
+
 /** Whether it is dark now; charts and editors draw themselves. */
 export function useDark(): boolean {
   return useSyncExternalStore(subscribe, isDark);

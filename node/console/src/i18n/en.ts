@@ -1,5 +1,6 @@
 const files = import.meta.glob<object>('./en/{access,cluster,common,enter,home,shell,ui}.json', {
   eager: true,
+  query: '?first.json',
   import: 'default',
 });
 

@@ -1,5 +1,6 @@
-const files = import.meta.glob<object>(['./en/*.json', '!./en/{access,cluster,common,enter,home,shell,ui}.json'], {
+const files = import.meta.glob<object>(['./en/*.json', '!./en/{common,enter,home,shell,ui}.json'], {
   eager: true,
+  query: '?rest.json',
   import: 'default',
 });
 

@@ -18,6 +18,7 @@ declare module 'i18next' {
       doctor: typeof import('./en/doctor.json');
       enter: typeof import('./en/enter.json');
       files: typeof import('./en/files.json');
+      fixes: typeof import('./en/fixes.json');
       forms: typeof import('./en/forms.json');
       functions: typeof import('./en/functions.json');
       goLive: typeof import('./en/goLive.json');

@@ -1,7 +1,8 @@
 import problems from './problems.zh.json';
 
-const files = import.meta.glob<object>(['./zh/*.json', '!./zh/{access,cluster,common,enter,home,shell,ui}.json'], {
+const files = import.meta.glob<object>(['./zh/*.json', '!./zh/{common,enter,home,shell,ui}.json'], {
   eager: true,
+  query: '?rest.json',
   import: 'default',
 });
 

@@ -1,7 +1,8 @@
 import { memo } from 'react';
+import { useUtc } from '@/app/preferences';
+import { localText } from '@/values/localDate';
 import { summary } from '@/values/text';
-import { dateMs, type Value } from '@/values/value';
-import { useFormat } from './format';
+import type { Value } from '@/values/value';
 import { Text } from './Text';
 import styles from './ValueText.module.css';
 
@@ -18,22 +19,23 @@ export interface ValueTextProps {
 
 /** A value in the colour of its type. */
 export const ValueText = memo(({ value, isWhole = false }: ValueTextProps) => {
+  const summarize = useSummary();
   if (!value) return <span className={styles.absent}>–</span>;
-  if (value.type === 'date') return <DateText text={value.text} />;
+  if (value.type === 'date')
+    return (
+      <span className={styles.date} title={value.text}>
+        {summarize(value)}
+      </span>
+    );
   return (
     <Text className={styles[value.type]} lines={isWhole}>
-      {summary(value, isWhole ? WHOLE_CHARS_MAX : CELL_CHARS_MAX)}
+      {summarize(value, isWhole ? WHOLE_CHARS_MAX : CELL_CHARS_MAX)}
     </Text>
   );
 });
 
-/** As it is stored; as the reader would write it when a pointer rests on it. */
-function DateText({ text }: { text: string }) {
-  const { dateTime } = useFormat();
-  const ms = dateMs(text);
-  return (
-    <span className={styles.date} title={Number.isNaN(new Date(ms).getTime()) ? undefined : dateTime(ms)}>
-      {text}
-    </span>
-  );
+/** `summary`, with dates in the reader's time zone. */
+export function useSummary(): (value: Value, charsMax?: number) => string {
+  const isUtc = useUtc();
+  return (value, charsMax) => summary(value, charsMax, (scalar) => localText(scalar, isUtc));
 }

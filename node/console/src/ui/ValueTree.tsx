@@ -1,13 +1,12 @@
 import { ChevronRight } from 'lucide-react';
 import { type ReactNode, useState } from 'react';
 import { useTranslation } from 'react-i18next';
-import { summary } from '@/values/text';
 import type { Value } from '@/values/value';
 import { TypeTag } from './Badge';
 import { Button } from './Button';
 import { classes } from './classes';
 import { Text } from './Text';
-import { ValueText } from './ValueText';
+import { useSummary, ValueText } from './ValueText';
 import styles from './ValueTree.module.css';
 
 /** Parts of an object or array that are shown at first, and more with each press. */
@@ -71,6 +70,7 @@ function Branch({
   prefix,
 }: { name: string | number; value: Value; steps: Steps; depth: number } & Shared) {
   const [isOpen, setOpen] = useState(depth > 0);
+  const summary = useSummary();
   const isLeaf = 'text' in value;
   const edited = editor?.(steps, value);
   const label = (

@@ -1,7 +1,9 @@
 // Reads values from the text that `text` writes, or from the JavaScript forms that `code` accepts.
+
 import { parseCode, parseCondition } from './code';
 import { commandIn, withoutCommands } from './commands';
 import { JsonError, keysOf, NumberText } from './json';
+import { standardDate } from './localDate';
 import { isInt, toLine } from './text';
 import { dateDigits, decode, type ObjectValue, type Scalar, type Value } from './value';
 
@@ -99,10 +101,10 @@ function isWellFormed({ type, text }: Scalar): boolean {
  * What somebody has typed into a cell, as a value of the type that was there. Numbers that do not fit an int become longs.
  * Undefined when it is no such value.
  */
-export function parseScalar(type: Scalar['type'], typedText: string): Scalar | undefined {
+export function parseScalar(type: Scalar['type'], typedText: string, isUtc = false): Scalar | undefined {
   const text = type === 'string' ? typedText : typedText.trim();
   if (type === 'date') {
-    const digits = dateDigits(text);
+    const digits = dateDigits(standardDate(text, isUtc));
     return isLong(digits) ? (decode({ $date: { $numberLong: digits } }) as Scalar) : undefined;
   }
   if (type === 'int') return isInt(text) ? { type, text } : isLong(text) ? { type: 'long', text } : undefined;

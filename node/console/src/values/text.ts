@@ -62,9 +62,9 @@ export function toLine(value: Value): string {
 }
 
 /** A value on one line, cut where it gets long: for cells and lists. */
-export function summary(value: Value, charsMax = 120): string {
+export function summary(value: Value, charsMax = 120, textOf = (scalar: Scalar) => scalar.text): string {
   const cut = (text: string) => (text.length > charsMax ? `${text.slice(0, charsMax)}…` : text);
-  if ('text' in value) return cut(value.text);
+  if ('text' in value) return cut(textOf(value));
   const isObject = value.type === 'object';
   const parts: string[] = [];
   let length = 2;
@@ -74,7 +74,7 @@ export function summary(value: Value, charsMax = 120): string {
       break;
     }
     const [name, inner] = part;
-    const text = inner.type === 'string' ? JSON.stringify(summary(inner, charsMax)) : summary(inner, charsMax - length);
+    const text = inner.type === 'string' ? JSON.stringify(summary(inner, charsMax)) : summary(inner, charsMax - length, textOf);
     parts.push(isObject ? `${name}: ${text}` : text);
     length += text.length + name.length + 4;
   }

@@ -197,3 +197,29 @@ test('a script counts a change before it is confirmed, and runs as a user', asyn
   await result.getByRole('link', { name: 'View trace' }).click();
   await expect(page.getByRole('figure')).toContainText('ADMINONLY');
 });
+
+test('the home page lists a refusal in Chinese until it is fixed or hidden', async ({ page }) => {
+  const call = await apiOf();
+  const collection = await addCollection(call, { mode: 'ADMINONLY' });
+  const read = (name: string) => failInApp(page, `wx.cloud.database().collection('${name}').get()`);
+  await read(collection);
+  await prefer(page, { language: 'zh' });
+  await signIn(page);
+  await page.goto(`${env}/home`);
+  const list = page.locator('section', { has: page.getByRole('heading', { name: '被拒绝的请求' }) });
+  await list.getByRole('button', { name: '隐藏' }).click();
+  await expect(list).toHaveCount(0);
+
+  await read(collection);
+  await read(HOSTILE);
+  await page.reload();
+  await expect(list.getByRole('listitem')).toContainText([
+    '异常的名称',
+    new RegExp(`2 次.*请保持关闭.*yunbase rules set ${collection} MODE`),
+  ]);
+  await expect(list.getByRole('link', { name: '修改安全规则' })).toHaveAttribute('href', new RegExp(`${collection}/rules$`));
+  await expectAccessible(page);
+  await call('Data/Execute', { env, setAccess: { collection, access: { mode: 'READONLY' } } });
+  await page.reload();
+  await expect(list.getByRole('listitem')).toHaveText([/异常的名称/]);
+});

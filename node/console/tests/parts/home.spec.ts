@@ -1,5 +1,6 @@
+import type { AdvisedQueries } from '../../src/api/types.ts';
 import { expect, expectAccessible, test } from '../console.ts';
-import { asOperator, fake } from '../fake.ts';
+import { asOperator, Failure, fake } from '../fake.ts';
 import { status } from '../status.ts';
 import { views } from '../views/home.ts';
 
@@ -23,10 +24,34 @@ test('a slow query proposes the index that it needs', async ({ page }) => {
   // The others have theirs.
   const button = page.getByRole('button', { name: 'Create index' });
   await expect(button).toHaveCount(1);
+  await expect(page.getByText('complete only since')).toHaveCount(0);
   await button.click();
   await expect(page).toHaveURL(/\/data\/orders\/indexes\?fields=/);
   expect(new URL(page.url()).searchParams.get('fields')).toBe('{"paid":1,"at":-1}');
   await expect(page.getByRole('dialog')).toBeVisible();
+});
+
+test('a node of an earlier release that has just started lists slow queries, and says since when it counts', async ({
+  page,
+  allowed,
+}) => {
+  allowed.push(/404/);
+  const unknown = () => new Failure(404, { code: 'unimplemented', message: 'no such method' });
+  const advised = answers?.['QueryAdvice/ListAdvisedQueries']?.({}) as AdvisedQueries;
+  const cluster = status();
+  Object.assign(cluster.nodes[1] ?? {}, { uptimeS: 300 });
+  await fake(page, {
+    ...answers,
+    'Cluster/Status': () => cluster,
+    'Traces/ListRefusals': unknown,
+    'QueryAdvice/ListAdvisedQueries': unknown,
+    'Insight/SlowQueries': () => ({ queries: advised.queries.flatMap(({ query }) => query ?? []) }),
+  });
+  await asOperator(page);
+  await page.clock.setFixedTime(new Date(2024, 11, 19, 16, 5));
+  await page.goto('demo/home');
+  await expect(page.getByRole('region', { name: 'Slow queries' })).toContainText('orders');
+  await expect(page.getByText('complete only since 19 Dec 2024, 16:00, when node 2 started')).toBeVisible();
 });
 
 for (const path of ['demo/home', 'demo/functions']) {

@@ -2,6 +2,7 @@ import { expect, expectAccessible, expectFits, test } from '../console.ts';
 import { type Answers, asOperator, fake } from '../fake.ts';
 import { events } from '../figures.ts';
 import { acts, calls, denials } from '../logEntries.ts';
+import { span } from '../views/traces.ts';
 
 // The same for whoever opens the same address.
 const made = calls();
@@ -101,4 +102,14 @@ test('a viewer sees what is open to him, and why the rest is not', async ({ page
   await page.goto('demo/logs?range=week');
   await expect(page.getByRole('note')).toContainText('Not shown: Functions, Rule denials.');
   await expect(page.getByRole('log')).toContainText('Node 3 stopped responding');
+});
+
+test('the index link of a join leads to the joined collection', async ({ page }) => {
+  const join = span({ code: 'SERVER_TIMEOUT', target: 'orders', fix: 'add_index', subject: 'users' });
+  await fake(page, {
+    'Traces/GetTrace': () => ({ spans: [join], calls: [], omitted: 0, keepsPayloads: false, silentNodes: [] }),
+  });
+  await asOperator(page);
+  await page.goto('demo/logs/trace/join');
+  await expect(page.getByRole('link', { name: 'Add an index' })).toHaveAttribute('href', /data\/users\/indexes$/);
 });

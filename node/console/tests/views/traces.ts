@@ -5,7 +5,7 @@ import type { View } from './index.ts';
 const AT_MS = Date.now() - 90_000;
 const REQUEST = '19b6c1f2a4e-7c01';
 
-const span = (own: Partial<Span>): Span => ({
+export const span = (own: Partial<Span>): Span => ({
   requestId: REQUEST,
   callId: '',
   parentId: '',
@@ -25,6 +25,7 @@ const span = (own: Partial<Span>): Span => ({
   result: '',
   rules: '',
   fix: '',
+  subject: '',
   ...own,
 });
 

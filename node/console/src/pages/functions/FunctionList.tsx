@@ -2,7 +2,9 @@ import { Plus, Upload, Zap } from 'lucide-react';
 import { useState } from 'react';
 import { useTranslation } from 'react-i18next';
 import { useCall } from '@/api/hooks';
+import { RANGES } from '@/api/series';
 import { useAccess } from '@/app/access';
+import { CountedSince } from '@/app/CountedSince';
 import { Page, Space, Toolbar } from '@/app/Page';
 import { go, usePlace } from '@/app/place';
 import { useShortcut } from '@/app/shortcuts';
@@ -98,6 +100,7 @@ export function FunctionList() {
           )}
         </Toolbar>
         <Troubles />
+        {seesFigures && rows.length > 0 && <CountedSince fromMs={now - RANGES[view.span]} />}
         {figures.error && <ErrorNote error={figures.error} onRetry={figures.refetch} />}
         {functions.error && !functions.data ? (
           <ErrorNote error={functions.error} onRetry={functions.refetch} />

@@ -1,6 +1,9 @@
+import { useQuery } from '@tanstack/react-query';
 import { Gauge } from 'lucide-react';
 import { useTranslation } from 'react-i18next';
-import { useCall } from '@/api/hooks';
+import { call } from '@/api/call';
+import { isError } from '@/api/error';
+import type { SlowQueriesRequest } from '@/api/types';
 import { useAccess } from '@/app/access';
 import { Link } from '@/app/Link';
 import { usePlace } from '@/app/place';
@@ -17,14 +20,30 @@ import { Quiet } from './Quiet';
 const SHOWN_MAX = 6;
 const EVERY_MS = 30_000;
 
+/** A node of an earlier release lists the queries without advice. */
+async function slowQueries(request: SlowQueriesRequest, signal: AbortSignal): Promise<AdvisedRow[]> {
+  try {
+    const { queries } = await call('QueryAdvice/ListAdvisedQueries', request, { signal });
+    return queries.flatMap(({ query, suggestedIndexes }) => (query ? { ...query, suggestedIndexes } : []));
+  } catch (error) {
+    if (!isError(error, 'unimplemented', 'not_found')) throw error;
+    const { queries } = await call('Insight/SlowQueries', request, { signal });
+    return queries.map((query) => ({ ...query, suggestedIndexes: [] }));
+  }
+}
+
 /** The forms of queries that have cost the most time, and the indexes that they lack. */
 export function SlowQueries() {
   const { t } = useTranslation('home');
   const { env } = usePlace();
   const { whyNot } = useAccess();
   const closed = whyNot('data.read');
-  const request = closed ? undefined : { env, limit: SHOWN_MAX };
-  const { data, error, refetch } = useCall('QueryAdvice/ListAdvisedQueries', request, { everyMs: EVERY_MS });
+  const { data, error, refetch } = useQuery({
+    queryKey: ['QueryAdvice/ListAdvisedQueries', env],
+    queryFn: ({ signal }) => slowQueries({ env, limit: SHOWN_MAX }, signal),
+    enabled: !closed,
+    refetchInterval: EVERY_MS,
+  });
   const format = useFormat();
 
   if (closed) return <Quiet>{closed}</Quiet>;
@@ -50,7 +69,7 @@ export function SlowQueries() {
     <Table
       label={t('slowQueries')}
       columns={columns}
-      rows={data.queries.flatMap(({ query, suggestedIndexes }) => (query ? { ...query, suggestedIndexes } : []))}
+      rows={data}
       rowKey={({ collection, operation, form, sort }) => `${collection} ${operation} ${form} ${sort}`}
       empty={<Quiet icon={Gauge}>{t('noSlowQueries')}</Quiet>}
     />

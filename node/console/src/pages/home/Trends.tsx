@@ -2,6 +2,7 @@ import type { ReactNode } from 'react';
 import { useTranslation } from 'react-i18next';
 import { useCall } from '@/api/hooks';
 import { NEWS_MS, newest, RANGES, type Range, totalOf, valuesOf } from '@/api/series';
+import { CountedSince } from '@/app/CountedSince';
 import { Link } from '@/app/Link';
 import { usePlace } from '@/app/place';
 import { useClock } from '@/ui/clock';
@@ -36,28 +37,31 @@ export function Trends({ range }: { range: Range }) {
     <Sparkline values={valuesOf(data, name)} label={t('trendOf', { name: label })} tone={tone} height={36} />
   );
   return (
-    <div className={styles.cards}>
-      <Trend range={range} name={t('requests')} value={show(data && requests, format.short)}>
-        <span>
-          {requests
-            ? t('perMinute', { shown: format.short(Math.round(60 * (newest(valuesOf(data, 'requests')) ?? 0))) })
-            : t('noRequests')}
-        </span>
-        {line('requests', t('requests'))}
-      </Trend>
-      <Trend range={range} name={t('latency')} value={show(newest(p50), format.duration)}>
-        <span>{slowest === undefined ? t('noLatency') : t('slowest', { time: format.duration(slowest) })}</span>
-        <Sparkline values={p99} below={p50} label={t('trendOf', { name: t('latency') })} height={36} />
-      </Trend>
-      <Trend range={range} name={t('errors')} value={format.percent(share)} isBad={share >= BAD_SHARE}>
-        <span>{t('failed', { count: errors, shown: format.short(errors) })}</span>
-        {line('errors', t('errors'), errors ? 'danger' : 'accent')}
-      </Trend>
-      <Trend range={range} name={t('calls')} value={show(data && totalOf(data, 'function_calls'), format.short)}>
-        <span>{t('failed', { count: failed, shown: format.short(failed) })}</span>
-        {line('function_calls', t('calls'))}
-      </Trend>
-    </div>
+    <>
+      <CountedSince fromMs={sinceMs} />
+      <div className={styles.cards}>
+        <Trend range={range} name={t('requests')} value={show(data && requests, format.short)}>
+          <span>
+            {requests
+              ? t('perMinute', { shown: format.short(Math.round(60 * (newest(valuesOf(data, 'requests')) ?? 0))) })
+              : t('noRequests')}
+          </span>
+          {line('requests', t('requests'))}
+        </Trend>
+        <Trend range={range} name={t('latency')} value={show(newest(p50), format.duration)}>
+          <span>{slowest === undefined ? t('noLatency') : t('slowest', { time: format.duration(slowest) })}</span>
+          <Sparkline values={p99} below={p50} label={t('trendOf', { name: t('latency') })} height={36} />
+        </Trend>
+        <Trend range={range} name={t('errors')} value={format.percent(share)} isBad={share >= BAD_SHARE}>
+          <span>{t('failed', { count: errors, shown: format.short(errors) })}</span>
+          {line('errors', t('errors'), errors ? 'danger' : 'accent')}
+        </Trend>
+        <Trend range={range} name={t('calls')} value={show(data && totalOf(data, 'function_calls'), format.short)}>
+          <span>{t('failed', { count: failed, shown: format.short(failed) })}</span>
+          {line('function_calls', t('calls'))}
+        </Trend>
+      </div>
+    </>
   );
 }
 

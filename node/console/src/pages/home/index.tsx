@@ -21,6 +21,7 @@ import { HostSlot } from './HostSlot';
 import styles from './home.module.css';
 import { RecentActs } from './RecentActs';
 import { RecentEvents } from './RecentEvents';
+import { RefusalsSlot } from './RefusalsSlot';
 import { SlowQueries } from './SlowQueries';
 import { Stored } from './Stored';
 import { Trends } from './Trends';
@@ -48,6 +49,7 @@ export default function HomePage() {
       <DiskNote />
       <HostSlot />
       <Suspense>{isNew && <FirstSteps collections={collections ?? []} />}</Suspense>
+      <RefusalsSlot key={`refusals ${env}`} env={env} />
       <GoLiveSlot key={env} env={env} />
       <Section
         title={t('traffic')}

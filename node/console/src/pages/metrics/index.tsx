@@ -2,6 +2,7 @@ import { useMemo } from 'react';
 import { useTranslation } from 'react-i18next';
 import { useCall } from '@/api/hooks';
 import { useAccess } from '@/app/access';
+import { CountedSince } from '@/app/CountedSince';
 import { useEventText } from '@/app/eventText';
 import { Page, Section } from '@/app/Page';
 import { usePlace } from '@/app/place';
@@ -64,7 +65,7 @@ export default function MetricsPage() {
       actions={<CopyAs of={{ method: 'Insight/Series', request: seriesRequest(scope, span, view.nodes) }} />}
     >
       <TimeBar view={view} span={span} env={env} seesAll={seesAll} onChange={(changes) => setView(changes, { push: true })} />
-      {isUnmeasured && <Note>{t('unmeasured')}</Note>}
+      {isUnmeasured ? <Note>{t('unmeasured')}</Note> : <CountedSince fromMs={span.fromMs} />}
       {groups.map(({ id, charts, figures }) => (
         <Section key={id} title={t(`groups.${id}`)}>
           {id === 'nodes' && !seesAll ? (

@@ -1,6 +1,8 @@
 import { type KeyboardEvent, useRef, useState } from 'react';
 import { useTranslation } from 'react-i18next';
 import { notifyError } from '@/app/notify';
+import { useUtc } from '@/app/preferences';
+import { localText } from '@/values/localDate';
 import { parseScalar } from '@/values/parse';
 import type { Scalar } from '@/values/value';
 import styles from './documents.module.css';
@@ -17,10 +19,11 @@ export interface ScalarFieldProps {
 /** A value that is being edited where it stands: Enter or leaving the field saves it, Escape does not. */
 export function ScalarField({ label, value, onDone }: ScalarFieldProps) {
   const { t } = useTranslation('data');
-  const [text, setText] = useState(value.text);
+  const isUtc = useUtc();
+  const [text, setText] = useState(localText(value, isUtc));
   // Taking the field away takes the focus from it, which must not count a second time.
   const isOver = useRef(false);
-  const next = parseScalar(value.type, text);
+  const next = parseScalar(value.type, text, isUtc);
 
   const end = (result: Scalar | undefined) => {
     if (isOver.current) return;

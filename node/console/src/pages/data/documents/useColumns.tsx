@@ -20,7 +20,7 @@ const WIDTHS: Partial<Record<ValueType, number>> = {
   int: 140,
   long: 140,
   double: 140,
-  date: 200,
+  date: 250,
   string: 200,
   object: 260,
   array: 200,

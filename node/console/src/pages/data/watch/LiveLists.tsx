@@ -1,9 +1,11 @@
 // The documents of a watched query, and what happens to them.
+
 import { useTranslation } from 'react-i18next';
 import { Badge, type Tone } from '@/ui/Badge';
 import { classes } from '@/ui/classes';
 import { useFormat } from '@/ui/format';
 import { Text } from '@/ui/Text';
+import { useSummary } from '@/ui/ValueText';
 import { ValueTree } from '@/ui/ValueTree';
 import { VirtualList } from '@/ui/VirtualList';
 import { summary } from '@/values/text';
@@ -14,6 +16,7 @@ import styles from './watch.module.css';
 const TONES: Readonly<Record<LiveEvent['kind'], Tone>> = { found: 'plain', entered: 'ok', changed: 'accent', left: 'warn' };
 
 export function Documents({ documents }: { documents: readonly LiveDocument[] }) {
+  const summarize = useSummary();
   const { t } = useTranslation('dataTools');
   return (
     <VirtualList
@@ -27,7 +30,7 @@ export function Documents({ documents }: { documents: readonly LiveDocument[] })
             <span key={changes} className={classes(styles.line, changes > 0 && styles.fresh)}>
               <Id id={at(value, '_id')} />
               <span className={styles.rest}>
-                <Text>{summary(besidesId(value))}</Text>
+                <Text>{summarize(besidesId(value))}</Text>
               </span>
             </span>
           </summary>

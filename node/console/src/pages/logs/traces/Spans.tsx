@@ -10,7 +10,7 @@ import { Text } from '@/ui/Text';
 import { parseJson } from '@/values/json';
 import { toText } from '@/values/text';
 import { decode } from '@/values/value';
-import { FixLink, failureOf, Operation } from './parts';
+import { FixLink, FixText, failureOf, hasFixLink, Operation } from './parts';
 import styles from './traces.module.css';
 import type { SpanNode } from './tree';
 
@@ -57,7 +57,7 @@ function SpanItem({ node: { span, entries, children }, period }: { node: SpanNod
         <div className={styles.detail}>
           {span.code && <ErrorNote error={failureOf(span)} />}
           <Block title={t('rules')} text={span.rules && indented(span.rules)} />
-          {span.fix && <FixLink span={span} />}
+          {hasFixLink(span) ? <FixLink span={span} /> : <FixText span={span} />}
           {entries.map((entry) => (
             <Output key={`${entry.startedAtMs} ${entry.tookUs} ${entry.lines[0]?.atMs}`} entry={entry} />
           ))}

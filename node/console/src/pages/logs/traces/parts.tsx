@@ -4,7 +4,7 @@ import { useTranslation } from 'react-i18next';
 import { ApiError } from '@/api/error';
 import type { Span } from '@/api/types';
 import { Link } from '@/app/Link';
-import { go, type Target } from '@/app/place';
+import { go, type Target, usePlace } from '@/app/place';
 import { Button } from '@/ui/Button';
 import { TextField } from '@/ui/fields';
 import { useFormat } from '@/ui/format';
@@ -38,13 +38,36 @@ export function TraceLink({ requestId }: { requestId: string }) {
   return <Link to={traceOf(requestId)}>{t('view')}</Link>;
 }
 
-/** Renders nothing if no fix is known, or if only a newer node knows it. */
-export function FixLink({ span }: { span: Span }) {
+type Fixable = Pick<Span, 'fix' | 'subject'> & { target?: string };
+
+/** An older node names no subject. */
+const subjectOf = ({ subject, target = '' }: Fixable) => subject || target;
+
+export const hasFixLink = ({ fix }: Fixable) => Object.hasOwn(FIXES, fix);
+
+/** The fix in the words of the CLI. An app chose the subject, so only a plain name is put into a command that may be pasted. */
+export function FixText({ span }: { span: Fixable }) {
+  const { t, i18n } = useTranslation('fixes');
+  const { env } = usePlace();
+  if (!span.fix || !i18n.exists(`fixes:fix.${span.fix}`)) return null;
+  const name = /^[\p{L}\p{N}][\p{L}\p{N}_-]*$/u.exec(subjectOf(span))?.[0] ?? 'NAME';
+  const [words, command] = t(`fix.${span.fix as 'add_index'}`, { name, env }).split(/(yunbase .*)/);
+  return (
+    <p>
+      {t('fixLabel')}
+      {words}
+      {command && <Text code>{command}</Text>}
+    </p>
+  );
+}
+
+/** Renders nothing if no page has the fix. */
+export function FixLink({ span }: { span: Fixable }) {
   const { t } = useTranslation('traces');
-  if (!Object.hasOwn(FIXES, span.fix)) return null;
+  if (!hasFixLink(span)) return null;
   const fix = span.fix as keyof typeof FIXES;
   return (
-    <Link to={FIXES[fix](span.target)} search={fix === 'change_file_rules' ? { tab: 'rules' } : {}} className={styles.fix}>
+    <Link to={FIXES[fix](subjectOf(span))} search={fix === 'change_file_rules' ? { tab: 'rules' } : {}} className={styles.fix}>
       {t(`fixes.${fix}`)}
     </Link>
   );

@@ -1,6 +1,7 @@
 import { ListFilter } from 'lucide-react';
 import { type FormEvent, useState } from 'react';
 import { useTranslation } from 'react-i18next';
+import { useUtc } from '@/app/preferences';
 import { Button, IconButton } from '@/ui/Button';
 import type { Suggestion } from '@/ui/ComboBox';
 import { SearchField } from '@/ui/fields';
@@ -47,7 +48,8 @@ export function FilterBar({ filter, onChange, fields }: FilterBarProps) {
     // A pasted `_id` stays as it is; a filter is rewritten as JSON, which shows how it was understood.
     if (value) onChange(isId(draft.text) ? draft.text.trim() : writeFilter(value));
   };
-  const write = (conditions: Conditions) => setBegun({ of: filter, text: writeFilter(toFilter(conditions)), conditions });
+  const isUtc = useUtc();
+  const write = (conditions: Conditions) => setBegun({ of: filter, text: writeFilter(toFilter(conditions, isUtc)), conditions });
 
   return (
     <form className={styles.filter} onSubmit={apply}>

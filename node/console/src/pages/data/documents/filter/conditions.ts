@@ -77,9 +77,9 @@ export const takesValue = (operator: Operator): boolean => operator !== 'exists'
 export const isAboutText = (operator: Operator): boolean => /^(contains|beginsWith|matches)$/.test(operator);
 const takesMany = (operator: Operator): boolean => operator === 'oneOf' || operator === 'noneOf';
 
-function readValue(type: ConditionType, text: string): Scalar | undefined {
+function readValue(type: ConditionType, text: string, isUtc: boolean): Scalar | undefined {
   if (type === 'null') return { type: 'null', text: 'null' };
-  if (type !== 'number') return parseScalar(type, text);
+  if (type !== 'number') return parseScalar(type, text, isUtc);
   const typed = text.trim();
   if (!/^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:e[+-]?\d+)?$/i.test(typed)) return undefined;
   return fromText(typed) as Scalar;
@@ -88,7 +88,7 @@ function readValue(type: ConditionType, text: string): Scalar | undefined {
 const object = (...fields: (readonly [string, Value])[]): ObjectValue => ({ type: 'object', fields });
 
 /** The operators of one condition; undefined while something is missing or wrong. */
-function operands({ path, operator, type, text }: Condition): (readonly [string, Value])[] | undefined {
+function operands({ path, operator, type, text }: Condition, isUtc = false): (readonly [string, Value])[] | undefined {
   if (!path) return undefined;
   if (!takesValue(operator)) return [['$exists', { type: 'bool', text: String(operator === 'exists') }]];
   if (isAboutText(operator)) {
@@ -99,10 +99,10 @@ function operands({ path, operator, type, text }: Condition): (readonly [string,
   }
   const name = COMPARE[operator as keyof typeof COMPARE];
   if (!takesMany(operator)) {
-    const value = readValue(type, text);
+    const value = readValue(type, text, isUtc);
     return value && [[name, value]];
   }
-  const items = text.split(',').map((part) => readValue(type, part.trim()));
+  const items = text.split(',').map((part) => readValue(type, part.trim(), isUtc));
   return items.every((item) => item !== undefined) ? [[name, { type: 'array', items }]] : undefined;
 }
 
@@ -115,9 +115,9 @@ const conditionOf = (path: string, found: (readonly [string, Value])[]): readonl
 };
 
 /** The filter of some rows. Those that are not complete are left out. */
-export function toFilter({ joins, list }: Conditions): ObjectValue {
+export function toFilter({ joins, list }: Conditions, isUtc = false): ObjectValue {
   const found = list.flatMap((condition) => {
-    const own = operands(condition);
+    const own = operands(condition, isUtc);
     return own ? [{ path: condition.path, own }] : [];
   });
   const separate = (name: '$and' | '$or') =>

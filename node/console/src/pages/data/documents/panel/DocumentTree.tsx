@@ -2,9 +2,11 @@ import { FolderOpen, ListFilter, Pencil, Trash2 } from 'lucide-react';
 import { type FormEvent, useState } from 'react';
 import { useTranslation } from 'react-i18next';
 import { useAccess } from '@/app/access';
+import { useUtc } from '@/app/preferences';
 import { Button, IconButton } from '@/ui/Button';
 import { Select, TextField } from '@/ui/fields';
 import { type Steps, ValueTree } from '@/ui/ValueTree';
+import { localText } from '@/values/localDate';
 import { parseScalar } from '@/values/parse';
 import type { Scalar, ScalarType, Value } from '@/values/value';
 import { changePlace } from '../change';
@@ -104,10 +106,11 @@ interface PlaceFormProps {
 function PlaceForm({ name, value, onSave, onCancel }: PlaceFormProps) {
   const { t } = useTranslation(['data', 'common']);
   const [type, setType] = useState<WrittenType>(value.type);
-  const [text, setText] = useState(value.text);
+  const isUtc = useUtc();
+  const [text, setText] = useState(localText(value, isUtc));
   const [isPending, setPending] = useState(false);
   const [isPicking, setPicking] = useState(false);
-  const next = type === 'null' ? { type, text: 'null' } : parseScalar(type, text);
+  const next = type === 'null' ? { type, text: 'null' } : parseScalar(type, text, isUtc);
   const submit = async (event: FormEvent) => {
     event.preventDefault();
     if (!next || isPending) return;
