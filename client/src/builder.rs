@@ -19,6 +19,7 @@ pub struct ClientBuilder {
     ca_certificate_pem: Option<String>,
     first_endpoint: Option<usize>,
     options: Options,
+    retry_if: Option<fn(&Error, Duration) -> bool>,
 }
 
 impl ClientBuilder {
@@ -72,6 +73,13 @@ impl ClientBuilder {
         self
     }
 
+    /// Calls `retry_if` before a request or a connection is retried, with the last error and the time since the first
+    /// attempt. If it returns `false`, the request fails with that error. By default, retries continue until the deadline.
+    pub fn retry_if(mut self, retry_if: fn(&Error, Duration) -> bool) -> Self {
+        self.retry_if = Some(retry_if);
+        self
+    }
+
     /// Trusts this authority for `https` endpoints, instead of the authorities of the system.
     pub fn ca_certificate_pem(mut self, pem: impl Into<String>) -> Self {
         self.ca_certificate_pem = Some(pem.into());
@@ -122,7 +130,12 @@ impl ClientBuilder {
         let first = self
             .first_endpoint
             .unwrap_or_else(|| usize::from(rand::random::<u16>()));
-        let core = Core::new(Endpoints::new(endpoints?, first), self.credentials);
+        let retry_if = self.retry_if.unwrap_or(|_, _| true);
+        let core = Core::new(
+            Endpoints::new(endpoints?, first),
+            self.credentials,
+            retry_if,
+        );
         Ok(Client::new(core, self.env, self.options.deadline))
     }
 }

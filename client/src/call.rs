@@ -132,6 +132,7 @@ impl Client {
         F: Future<Output = Result<Response<A>, Status>>,
     {
         let endpoints = &self.core().endpoints;
+        let began = tokio::time::Instant::now();
         for attempt in 0_u32.. {
             let pause = retry::pause(attempt, endpoints.len(), &mut rand::rng());
             if !pause.is_zero() {
@@ -154,7 +155,8 @@ impl Client {
                         ));
                     }
                     endpoints.leave(endpoint);
-                    progress.last = Some(Error::unavailable(reason));
+                    progress.last =
+                        Some(self.core().allow_retry(Error::unavailable(reason), began)?);
                     continue;
                 }
             };
@@ -185,7 +187,7 @@ impl Client {
                 Next::Again(because) => {
                     tracing::debug!(%because, attempt, call.method, "retrying request");
                     endpoints.leave(endpoint);
-                    progress.last = Some(because);
+                    progress.last = Some(self.core().allow_retry(because, began)?);
                 }
             }
         }

@@ -38,6 +38,8 @@ pub struct Client {
 pub(crate) struct Core {
     pub(crate) endpoints: Endpoints,
     pub(crate) credentials: Option<Credentials>,
+    /// See [`ClientBuilder::retry_if`].
+    retry_if: fn(&Error, Duration) -> bool,
     in_flight: Arc<Semaphore>,
     /// Limits file bytes in flight separately, so that a large upload cannot block document requests.
     files_in_flight: Arc<Semaphore>,
@@ -84,10 +86,15 @@ impl From<RequestError> for Error {
 }
 
 impl Core {
-    pub(crate) fn new(endpoints: Endpoints, credentials: Option<Credentials>) -> Self {
+    pub(crate) fn new(
+        endpoints: Endpoints,
+        credentials: Option<Credentials>,
+        retry_if: fn(&Error, Duration) -> bool,
+    ) -> Self {
         Self {
             endpoints,
             credentials,
+            retry_if,
             in_flight: Arc::new(Semaphore::new(IN_FLIGHT_MAX as usize)),
             files_in_flight: Arc::new(Semaphore::new(FILE_IN_FLIGHT_MAX as usize)),
             file_parameters: OnceCell::new(),
@@ -115,6 +122,14 @@ impl Core {
             .acquire_many_owned(units.min(FILE_IN_FLIGHT_MAX))
             .await
             .ok()
+    }
+
+    /// Returns the error as `Ok` if a request that `began` then may be retried after it.
+    pub(crate) fn allow_retry(&self, because: Error, began: Instant) -> Result<Error> {
+        match (self.retry_if)(&because, began.elapsed()) {
+            true => Ok(because),
+            false => Err(because),
+        }
     }
 
     /// Chooses the endpoint of the next attempt. Writes go to the leader if it is known and reachable.
@@ -165,6 +180,7 @@ impl Core {
         progress: &mut Progress,
     ) -> Result<response::Result, RequestError> {
         let _admitted = self.admit(request.encoded_len()).await;
+        let began = Instant::now();
         for attempt in 0_u32.. {
             let pause = retry::pause(attempt, self.endpoints.len(), &mut rand::rng());
             if !pause.is_zero() {
@@ -189,6 +205,11 @@ impl Core {
                         self.endpoints.leave(endpoint);
                     }
                     progress.ambiguous |= ambiguous;
+                    if !(self.retry_if)(&because, began.elapsed()) {
+                        return Err(RequestError::Failed(
+                            because.with_unknown(progress.ambiguous),
+                        ));
+                    }
                     progress.last = Some(because);
                 }
                 Next::Fail(error) => return Err(RequestError::Failed(error)),
@@ -286,7 +307,8 @@ impl Client {
 
     /// Opens a connection to one endpoint now, instead of with the first request.
     pub(crate) async fn connect(&self) -> Result<()> {
-        let deadline = Instant::now() + self.deadline;
+        let began = Instant::now();
+        let deadline = began + self.deadline;
         let mut progress = Progress::default();
         let connecting = async {
             for attempt in 0_u32.. {
@@ -308,7 +330,9 @@ impl Client {
                 };
                 match retry::decide(Class::Repeatable, false, Attempt::NotSent(reason)) {
                     Next::Fail(error) => return Err(error),
-                    Next::Again { because, .. } => progress.last = Some(because),
+                    Next::Again { because, .. } => {
+                        progress.last = Some(self.core.allow_retry(because, began)?);
+                    }
                     Next::Finish(_) | Next::NewSession(_) => {}
                 }
                 self.core.endpoints.leave(endpoint);

@@ -106,6 +106,7 @@ pub fn run() -> Exit {
     {
         return conclude(Err(error));
     }
+    yunbase_cli::permission::prepare(&matches);
     if let Some(exit) = server::run(&matches).or_else(|| local::run(&matches)) {
         return exit;
     }

@@ -246,3 +246,25 @@ async fn a_storm_of_cuts_loses_nothing_and_doubles_nothing() {
     );
     assert_eq!(fake.store().violations, Vec::<String>::new(), "seed {seed}");
 }
+
+#[tokio::test]
+async fn a_caller_can_end_the_retries_and_learns_whether_the_outcome_is_known() {
+    const CODE: &str = "RESOURCE_INSUFFICIENT";
+    let full = || Fault::Refuse {
+        code: CODE,
+        retry: Retry::Safe,
+    };
+    for (faults, is_unknown) in [(vec![full()], false), (vec![Fault::CutAfter, full()], true)] {
+        let fake = Fake::start(1).await;
+        let builder = fake.builder().retry_if(|error, _| error.code() != CODE);
+        let client = builder.connect().await.unwrap();
+        client.create_collection("c").await.unwrap();
+        fake.fault_next(0, faults);
+        let error = client
+            .collection("c")
+            .insert_one(&doc! {})
+            .await
+            .unwrap_err();
+        assert_eq!((error.code(), error.is_unknown()), (CODE, is_unknown));
+    }
+}

@@ -5,6 +5,7 @@
 //! | `save` | writes the file |
 //! | `restore` | the steps of a recovery |
 //! | `machine` | the files that it creates, and the record of its progress |
+//! | `space` | the checks of free space |
 //! | `addresses` | adapts the saved addresses to this machine |
 //! | `owner` | the user that runs the node, and files that it can use |
 //! | `temporary_node` | the node that receives the backups |
@@ -15,6 +16,7 @@ pub(super) mod machine;
 pub(super) mod owner;
 mod restore;
 pub(super) mod save;
+mod space;
 pub(super) mod temporary_node;
 
 use std::io::Read as _;
@@ -123,7 +125,7 @@ pub(super) async fn open(
         Err(Error::WrongPassword) => Err(CliError::new(
             Exit::Auth,
             format!(
-                "the passphrase does not open {path}; if it is the right one, the file is damaged, so use another copy"
+                "the passphrase does not open {path}; if it was set from a file, try that file, or add the quotes that `echo` keeps in cmd; if it is the right one, the file is damaged, so use another copy"
             ),
         )),
         Err(error) => Err(CliError::usage(format!("cannot open {path}: {error}"))),

@@ -10,6 +10,7 @@
 //! | `settings` | the configuration keys that follow from them |
 //! | `plan` | the checks, and the files to write |
 //! | `disk` | the checks for lost data and free space |
+//! | `certificate` | the checks of the certificate files |
 //! | `steps` | creates the cluster, its backups and its alerts, and runs `doctor` |
 //! | `grow`, `join` | add servers to the cluster |
 //! | `token`, `inherited` | what passes between those two |
@@ -24,13 +25,14 @@ macro_rules! say {
 }
 
 mod answers;
+mod certificate;
 mod client;
 mod disk;
 mod grow;
 mod host;
 mod inherited;
 mod join;
-mod plan;
+pub(super) mod plan;
 pub(super) mod service;
 mod settings;
 mod steps;

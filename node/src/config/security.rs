@@ -164,7 +164,16 @@ impl Layers {
             return Err(self.invalid(&file_key, format!("set only one of {name} and {file_key}")));
         }
         let text = yunbase_base::text::read(&content[..], u64::MAX).unwrap_or_default();
-        match text.trim_end_matches(['\r', '\n']) {
+        // A cluster may have stored its first key and password with white space.
+        let secret = match name {
+            "bootstrap_secret_key" | "bootstrap_operator_password" => {
+                text.trim_end_matches(['\r', '\n'])
+            }
+            // A scraper can send a leading space in its header, but not a trailing one.
+            "metrics_token" => text.trim_start_matches(['\r', '\n']).trim_end(),
+            _ => text.trim(),
+        };
+        match secret {
             "" => Err(self.invalid(&file_key, "the file is empty or is not UTF-8 text")),
             secret => Ok(Some(secret.to_owned())),
         }
@@ -234,8 +243,13 @@ mod tests {
                 .unwrap();
             std::fs::write(path, "\n").unwrap();
             assert!(layers.secret(key.name).is_err());
-            std::fs::write(path, " pass word\r\n").unwrap();
-            assert_eq!(layers.secret(key.name).unwrap().unwrap(), " pass word");
+            std::fs::write(path, " pass word \r\n").unwrap();
+            let expected = match key.name {
+                "bootstrap_secret_key" | "bootstrap_operator_password" => " pass word ",
+                "metrics_token" => " pass word",
+                _ => "pass word",
+            };
+            assert_eq!(layers.secret(key.name).unwrap().unwrap(), expected);
             layers
                 .set(key.name, "other".to_owned(), Source::File)
                 .unwrap();

@@ -102,6 +102,23 @@ async fn try_register(registration: &Registration) -> anyhow::Result<()> {
         level: supported_level(),
     };
     report.store(store).await?;
+    for (key, secret) in [
+        (
+            "bootstrap_operator_password",
+            &config.bootstrap_operator_password,
+        ),
+        ("bootstrap_secret_key", &config.bootstrap_secret_key),
+    ] {
+        if secret
+            .as_deref()
+            .is_some_and(|secret| secret.trim() != secret)
+        {
+            tracing::warn!(
+                key,
+                "the secret begins or ends with white space, which counts as part of it"
+            );
+        }
+    }
     // Before key and environment, which readiness waits for.
     if let (Some(name), Some(password)) = (
         &config.bootstrap_operator,

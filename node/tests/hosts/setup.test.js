@@ -33,8 +33,9 @@ function server(name, port) {
 }
 
 const shop = server('shop', PORT);
-const BACKUP = ['--repo', REPO, '--passphrase-file', write('passphrase.txt', PASSPHRASE)];
-const ALL = [...shop.flags, '--url', shop.url, ...BACKUP, '--alert-url-file', write('webhook.txt', WEBHOOK)];
+const BACKUP = ['--repo', REPO, '--passphrase-file', write('padded.txt', `\r\n${PASSPHRASE} \r\n`)];
+write('passphrase.txt', PASSPHRASE);
+const ALL = [...shop.flags, '--url', shop.url, ...BACKUP, '--alert-url-file', write('webhook.txt', ` \r\n${WEBHOOK} \r\n`)];
 
 /** The content of all files below the folders. */
 function contents(...folders) {
@@ -47,6 +48,12 @@ async function refused(words, status, message, env) {
   assert.deepEqual([ended.status, ended.stdout], [status, ''], `${words.slice(-4).join(' ')}\n${ended.stderr}`);
   assert.match(ended.stderr, message);
   return ended.stderr;
+}
+
+/** Runs a command at a terminal, and types the answer. */
+function atTerminal(words, answer, env) {
+  const command = [BINARY, ...words].map((word) => `'${word}'`).join(' ');
+  return run('sh', ['-c', 'echo "$1" | script --quiet --return --command "$2" /dev/null', 'sh', answer, command], { env });
 }
 
 const alerts = [];
@@ -98,6 +105,32 @@ test('a dry run shows the keys of each kind of HTTPS, and its result is the same
   assert.doesNotMatch(behindProxy.stderr, /acme/);
   assert.deepEqual([own.status, behindProxy.status, behindProxy.stdout], [0, 0, own.stdout]);
   assert.equal(fs.existsSync(shop.root), false);
+});
+
+test('certificate files are checked before the first change', SLOW, async () => {
+  for (const name of ['a', 'b']) {
+    await succeed('openssl', ['req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes', '-subj', '/CN=shop',
+      '-addext', `subjectAltName=DNS:*.${name}.example`, '-keyout', `${name}.key`, '-out', `${name}.pem`]);
+  }
+  const https = [...shop.flags, '--url', 'api.a.example', '--no-backup', `--http-address=127.0.0.1:${PORT}`];
+  const using = (chain, key) => [...https, '--tls-cert-file', chain, '--tls-key-file', key];
+  const empty = write('empty.pem', '');
+  await refused(using(empty, 'a.key'), 2, /nothing was changed[^]*no PEM certificate/);
+  for (const [words, message] of [
+    [using('absent.pem', 'a.key'), /failed to read tls_cert_file/],
+    [using('a.pem', empty), /no unencrypted PEM private key/],
+    [using('a.pem', 'b.key'), /does not belong/],
+    [[...https, '--acme-ca-file', empty], /acme_ca_file/],
+  ]) await refused([...words, '--dry-run'], 2, message);
+  for (const name of ['a', 'b']) {
+    const { status, stderr } = await run(BINARY, [...using(`${name}.pem`, `${name}.key`), '--dry-run']);
+    assert.deepEqual([status, stderr.includes('not for api.a.example')], [0, name === 'b'], stderr);
+  }
+  assert.equal(fs.existsSync(shop.root), false);
+});
+
+test('a command that retries says why', async () => {
+  await refused(['db', 'count', 'c', '--target', shop.url, '--env=prod', '--timeout=4'], 8, /^note: retrying: .*refused.*\nerror: /);
 });
 
 test('it warns of a disk without room for files, and takes or names each variable', SLOW, async () => {
@@ -192,6 +225,50 @@ test('the owner can sign in, and a second run keeps the keys and all changes', S
     assert.equal(await stderrOf('logout'), '');
     await refused(['db', 'count', 'c'], 3, /UNAUTHENTICATED.*yunbase login/, env);
   });
+
+  const env = { YUNBASE_TARGET: shop.url, YUNBASE_ENV: 'prod' };
+  await t.test('the refusal of a change, and the warning of its dry run, name the permission of the change', async () => {
+    await succeed(BINARY, ['login', '--username=admin', '--password-file', path.join(shop.etc, 'first.password')], { env });
+    const { status, stderr } = await run(BINARY, ['login', '--username=eve', '--password-file=padded.txt'], { env });
+    assert.deepEqual([status, /padded.txt begins or ends with white space/.test(stderr)], [0, true], stderr);
+    write('site/index.html', 'hello');
+    await cli('db', 'collection', 'create', 'c');
+    for (const [permission, commands] of Object.entries({
+      'data.read': ['storage cp :a a'],
+      'data.write': ['db insert c {}', 'storage cp padded.txt :a', 'storage sync site :site/', 'storage rm -r :a/ --yes', 'wechat orders --discard=a'],
+      'schema.change': ['db collection create d', 'db index create c n', 'env alias add other'],
+      'rules.change': ['form remove c'],
+      'function.change': ['site deploy site', 'fn config f --set=A=b', 'fn delete f --yes', 'wechat api remove a.b'],
+      'user.change': ['user delete ann', 'user address ann --set=a@example.com'],
+      'login.change': ['auth rotate-signing-key', 'auth wechat pay remove 1', 'key create --publishable'],
+      'key.change': ['key create'],
+      'environment.change': ['env create other'],
+      'operator.change': ['operator password admin'],
+      'cluster.change': ['cluster balance off', 'backup schedule remove'],
+    })) {
+      const reason = `.*may not perform \`${permission}\``;
+      for (const words of commands.map((command) => command.split(' '))) {
+        const [real, dry] = await Promise.all([words, [...words, '--dry-run']].map((line) => run(BINARY, line, { env })));
+        assert.deepEqual([real.status, new RegExp(`error: ${reason}`).test(real.stderr)], [3, true], `${words}\n${real.stderr}`);
+        assert.match(dry.stderr, new RegExp(`^warning: the real run would be refused: ${reason}`));
+      }
+    }
+    for (const command of ['operator password eve', 'db collection list', 'user delete ann --operator=admin', 'user delete ann']) {
+      const dry = await run(BINARY, [...command.split(' '), '--dry-run'], { env });
+      assert.deepEqual([dry.status, dry.stderr.includes('warning')], [0, command === 'user delete ann'], dry.stderr);
+    }
+  });
+
+  await t.test('at a terminal, `user delete` asks, and `logout` ends the earlier session too', async () => {
+    for (const [flags, answer, status] of [[[], 'y', 0], [['--yes'], 'n', 0], [[], '', 6]]) {
+      await cli('user', 'create', 'ann_1');
+      const ended = await atTerminal(['user', 'delete', 'ann_1', '--operator=admin', ...flags], answer, env);
+      assert.deepEqual([ended.status, (await cli('user', 'list')).includes('ann_1')], [status, status !== 0], ended.stdout);
+    }
+    assert.match(await cli('user', 'delete', 'ann_1'), /"deleted":true/);
+    assert.match((await atTerminal(['logout'], '', env)).stdout, /Sign `admin` out too/);
+    await refused(['whoami'], 3, /no credentials/, env);
+  });
 });
 
 test('a repeated run on a full disk fails before it starts the node', SLOW, async () => {
@@ -259,6 +336,8 @@ test('backups and a recovery file lead to a recovery', SLOW, async () => {
   await succeed(BINARY, restore);
   await refused([...restore, '--zone=beijing'], 5, /other content: \S+yunbase\.toml;/);
   fs.rmSync(shop.root, { recursive: true });
+  await refused([...restore.with(-1, '--yes'), '--disk-reserve-mib=4000000000'], 7, /the disk of \S+\/shop\/data has \d+ MiB free/);
+  assert.equal(fs.existsSync(shop.root), false);
   const { status, stderr } = await run(BINARY, restore.with(-1, '--yes'));
   assert.equal(status, 0, stderr);
   assert.match(stderr, /master\.key[^]*secret\.key[^]*prod, backed up until[^]*recovery save \S+ --config \S+yunbase\.toml/);

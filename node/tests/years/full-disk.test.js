@@ -119,6 +119,9 @@ async function servesFromTheReserve({ site, shop, order, leave, clear, signIn, r
   // The first half of the reserve also serves end users.
   await leave(192);
   await refuses(order);
+  // With this timeout, a command that kept retrying would outlast the test.
+  const writes = [['db', 'insert', 'shipments', '{}'], ['storage', 'cp', 'first.txt', ':third.txt']];
+  await Promise.all(writes.map((words) => assert.rejects(site.cli(...words, '--timeout=3600'), /the disk is nearly full[^]*data_dir/)));
   await shop.auth('signin/anonymously');
   await shop.renew(await shop.signIn('o-dan'));
   await assert.rejects(shop.order(customer, 'order-2'));

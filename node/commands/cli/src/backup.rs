@@ -126,11 +126,17 @@ pub(crate) fn variable(name: &str) -> Option<String> {
     std::env::var(name).ok().filter(|value| !value.is_empty())
 }
 
+pub(crate) fn password_variable() -> Option<String> {
+    const NAME: &str = "YUNBASE_BACKUP_PASSWORD";
+    variable(NAME).inspect(|password| crate::warn_of_padding(password, NAME))
+}
+
 pub(crate) fn s3_key() -> Option<S3Key> {
+    let trimmed = |name| variable(name).map(|value| value.trim().to_owned());
     Some(S3Key {
-        id: variable("AWS_ACCESS_KEY_ID")?,
-        secret: variable("AWS_SECRET_ACCESS_KEY")?,
-        token: variable("AWS_SESSION_TOKEN"),
+        id: trimmed("AWS_ACCESS_KEY_ID")?,
+        secret: trimmed("AWS_SECRET_ACCESS_KEY")?,
+        token: trimmed("AWS_SESSION_TOKEN"),
     })
 }
 
@@ -144,8 +150,8 @@ impl RepositoryArgs {
 
     fn password(&self) -> Result<String, CliError> {
         match &self.password_file {
-            Some(file) => crate::users::secret::read(file),
-            None => variable("YUNBASE_BACKUP_PASSWORD").ok_or_else(|| {
+            Some(file) => crate::users::secret::read_password(file),
+            None => password_variable().ok_or_else(|| {
                 CliError::usage("backups are encrypted; specify --password-file, or set YUNBASE_BACKUP_PASSWORD")
             }),
         }

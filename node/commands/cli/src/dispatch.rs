@@ -57,7 +57,7 @@ where
 }
 
 /// Runs a client-side command on a runtime of its own.
-fn in_runtime(command: LocalBoxFuture<'static, Exit>) -> Exit {
+pub(crate) fn in_runtime(command: LocalBoxFuture<'static, Exit>) -> Exit {
     match tokio::runtime::Builder::new_multi_thread()
         .enable_all()
         .build()

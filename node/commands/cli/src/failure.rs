@@ -104,7 +104,12 @@ pub fn conclude(result: Result<(), CliError>) -> Exit {
     match result {
         Ok(()) => Exit::Ok,
         Err(error) => {
-            print_error(&error);
+            print_error(crate::permission::name_in(&error.message));
+            if error.message.contains("the disk is nearly full") {
+                eprintln!(
+                    "this is the disk of a node's data_dir; `yunbase status` shows which node, and what uses the space"
+                );
+            }
             if error.message.contains("UnknownIssuer") {
                 eprintln!("to trust the authority of this certificate, name it with --ca-file");
             }

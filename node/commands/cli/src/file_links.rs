@@ -29,6 +29,7 @@ pub async fn lasting(
             match request(target, paths).await {
                 Err(error) if error.exit == Exit::Unavailable && attempts < ATTEMPTS_MAX => {
                     attempts += 1;
+                    crate::retries::note(error);
                     tokio::time::sleep(RETRY_DELAY).await;
                 }
                 result => break result?,

@@ -38,21 +38,27 @@ mod management_fake;
 pub mod moment;
 pub mod operators;
 pub mod output;
+#[doc(hidden)]
+pub mod permission;
 pub mod policy;
 mod progress;
 pub mod recovery;
 mod replica_digests;
+mod retries;
 pub mod rules;
 pub mod sharing;
 pub mod status;
 pub mod storage;
 pub mod target;
+mod terminal;
 pub mod trace;
 pub mod trials;
 pub mod upstreams;
 pub mod users;
 
 pub use users::secret::read as read_secret;
+#[doc(hidden)]
+pub use users::secret::{read_key, read_passphrase, read_password, warn_of_padding};
 
 /// The handler of the version that `migrate --pull` gives a function so that it can hold secrets. A deploy replaces it freely.
 pub const PLACEHOLDER_HANDLER: &str = "index.pulledPlaceholder";

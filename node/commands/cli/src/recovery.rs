@@ -20,12 +20,12 @@ use yunbase_proto::RunRestoreRequest;
 
 use crate::backup::remote::Remote;
 use crate::backup::restore::{explain, parse_time, with_progress};
-use crate::backup::{s3_key, schedule, variable};
+use crate::backup::{password_variable, s3_key, schedule, variable};
 use crate::exit::Exit;
 use crate::failure::CliError;
 use crate::management::Management;
-use crate::read_secret;
 use crate::target::Target;
+use crate::{read_passphrase, read_password};
 
 /// A new server may be slow, and nobody else waits for it.
 const TIMEOUT: Duration = Duration::from_secs(120);
@@ -55,7 +55,7 @@ impl SecretArgs {
     /// The passphrase. A new one is typed twice.
     pub fn passphrase(&self, is_new: bool) -> Result<String, CliError> {
         if let Some(file) = &self.passphrase_file {
-            return read_secret(file);
+            return read_passphrase(file);
         }
         if let Some(passphrase) = variable("YUNBASE_RECOVERY_PASSPHRASE") {
             return Ok(passphrase);
@@ -93,10 +93,8 @@ impl SecretArgs {
             (Some(file), Some(saved)) if file.as_os_str() != "-" && !file.exists() => {
                 Some(saved.password.clone())
             }
-            (Some(file), _) => Some(read_secret(file)?),
-            (None, _) => {
-                variable("YUNBASE_BACKUP_PASSWORD").or_else(|| Some(saved?.password.clone()))
-            }
+            (Some(file), _) => Some(read_password(file)?),
+            (None, _) => password_variable().or_else(|| Some(saved?.password.clone())),
         };
         Ok(Access {
             location: Location {

@@ -88,12 +88,7 @@ impl PullArgs {
     }
 
     fn vendor(&self, env: &str, appid: &str) -> Result<Vendor, CliError> {
-        let read = |file: &Option<PathBuf>| {
-            let secret = file.as_deref().map(read_secret).transpose()?;
-            // Notepad may begin a file with a byte order mark.
-            let trim = |secret: String| secret.trim_start_matches('\u{feff}').trim().to_owned();
-            Ok::<_, CliError>(secret.map(trim))
-        };
+        let read = |file: &Option<PathBuf>| file.as_deref().map(read_secret).transpose();
         let key = read(&self.tencent_key_file)?.map(|line| {
             let is_plain = line.bytes().all(|byte| byte.is_ascii_graphic());
             let (id, key) = line.split_once(':').filter(|_| is_plain)?;

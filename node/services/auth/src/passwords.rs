@@ -70,7 +70,13 @@ impl Passwords {
                     let is_right =
                         |text: &str| argon2.verify_password(text.as_bytes(), &hash).is_ok();
                     // Up to release 0.3.0, the byte order mark of a password file became part of the password.
-                    is_right(&password) || is_right(&format!("{MARK}{password}"))
+                    // In cmd, `echo` adds a space to such a file.
+                    let (trimmed, marked) = (password.trim(), format!("{MARK}{password}"));
+                    let others = [trimmed.to_owned(), format!("{trimmed} "), marked];
+                    is_right(&password)
+                        || others
+                            .iter()
+                            .any(|other| *other != password && is_right(other))
                 })
             })
             .await?
@@ -168,6 +174,23 @@ mod tests {
         ] {
             let outcome = passwords.check(text.into(), Some(&hash)).await.unwrap();
             assert_eq!(outcome, is_right, "{text:?}");
+        }
+    }
+
+    #[tokio::test]
+    async fn a_space_after_a_password_may_be_added_or_left_out() {
+        let passwords = passwords();
+        for set in ["horse 1", "horse 1 "] {
+            let hash = passwords.hash(set.into()).await.unwrap();
+            for (text, is_right) in [
+                ("horse 1", true),
+                ("horse 1 ", true),
+                ("horse1", false),
+                (" ", false),
+            ] {
+                let outcome = passwords.check(text.into(), Some(&hash)).await.unwrap();
+                assert_eq!(outcome, is_right, "{set:?} {text:?}");
+            }
         }
     }
 

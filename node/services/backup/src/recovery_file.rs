@@ -64,7 +64,7 @@ impl RecoveryFile {
     /// Whoever has the file can guess without limit.
     pub const PASSPHRASE_CHARACTERS_MIN: usize = 12;
 
-    /// Encrypts it.
+    /// Encrypts it. White space around the passphrase is ignored.
     pub async fn seal(&self, passphrase: &str) -> Result<String> {
         let least = Self::PASSPHRASE_CHARACTERS_MIN;
         if passphrase.chars().count() < least {
@@ -72,6 +72,10 @@ impl RecoveryFile {
                 "the passphrase of a recovery file must have at least {least} characters"
             )));
         }
+        let passphrase = match passphrase.trim() {
+            "" => passphrase,
+            trimmed => trimmed,
+        };
         let (header, salt) = (
             format!("{MAGIC}{FORMAT}"),
             rand::random::<[u8; SALT_BYTES]>(),
@@ -172,6 +176,20 @@ mod tests {
         assert!(mailed.unwrap() == file);
         let marked = file.seal(&format!("\u{feff}{PASSPHRASE}")).await.unwrap();
         assert!(RecoveryFile::open(&marked, PASSPHRASE).await.unwrap() == file);
+        let padded = format!("  {PASSPHRASE}\u{a0} ");
+        let trimmed = file.seal(&padded).await.unwrap();
+        for passphrase in [PASSPHRASE, &padded] {
+            assert!(RecoveryFile::open(&trimmed, passphrase).await.unwrap() == file);
+        }
+        // Release 0.4.0 kept the space that `echo` adds in cmd.
+        let (spaced, salt) = (format!("{PASSPHRASE} "), [7; SALT_BYTES]);
+        let object = encrypt(&stretch(&spaced, &salt).await, "header", b"old");
+        for passphrase in [PASSPHRASE, &spaced] {
+            assert_eq!(
+                unseal(passphrase, &salt, "header", &object).await.unwrap(),
+                b"old"
+            );
+        }
         for (text, passphrase) in [
             (&text[..], "another passphrase"),
             (&text[..text.len() - 3], PASSPHRASE),

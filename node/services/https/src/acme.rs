@@ -53,6 +53,15 @@ pub struct AcmeOptions {
     pub ca_file: Option<PathBuf>,
 }
 
+impl AcmeOptions {
+    /// Fails if `ca_file` is set and cannot be loaded.
+    #[doc(hidden)]
+    pub fn check_ca_file(&self) -> anyhow::Result<()> {
+        let path = self.ca_file.as_deref();
+        path.map_or(Ok(()), |path| Client::new(Some(path)).map(drop))
+    }
+}
+
 /// Obtains, renews and loads the cluster's certificate.
 #[derive(Clone)]
 pub struct Acme {

@@ -64,6 +64,7 @@ impl RestoreArgs {
         let (file, _) = open(&self.file, || self.secrets.passphrase(false)).await?;
         let machine = Machine::plan(&file, self.address, matches)?;
         let (progress, own) = machine.earlier_run()?;
+        machine.check_space(own.is_some())?;
         machine.check_files()?;
         let access = self.secrets.access(Some(&file.access))?;
         let repository = access.open().await?;
@@ -203,9 +204,11 @@ impl Recovery<'_> {
         ] {
             settings.insert(name.to_owned(), value.to_owned());
         }
-        let node = TemporaryNode::start(settings, machine.owner, lock)
-            .await
-            .inspect_err(unfinished)?;
+        let node = tokio::select! {
+            node = TemporaryNode::start(settings, machine.owner, lock) => node,
+            error = machine.until_full() => Err(error),
+        };
+        let node = node.inspect_err(unfinished)?;
         let filled = async {
             let mut cluster = NewCluster::connect(node.url(), id, secret).await?;
             let missing = self.restore(&cluster).await?;
@@ -218,7 +221,9 @@ impl Recovery<'_> {
         };
         let missing = Box::pin(filled).await;
         node.stop().await;
-        let missing = missing.inspect_err(unfinished)?;
+        let missing = missing
+            .map_err(|error| machine.name_disk(error))
+            .inspect_err(unfinished)?;
         let lineage = Lineage {
             clusters: vec![self.source.clone(), file.cluster.clone()],
             was_paused: self.args.paused,

@@ -9,7 +9,7 @@ use yunbase_backup::{Location, RecoveryFile, S3Key};
 use yunbase_base::collections::check_env_name;
 use yunbase_cli::failure::CliError;
 use yunbase_cli::output::print_note;
-use yunbase_cli::read_secret;
+use yunbase_cli::{read_passphrase, read_password, read_secret};
 
 use super::SetupArgs;
 use super::host::Host;
@@ -175,10 +175,18 @@ impl Answers {
             has_proxy: args.proxy,
             env: env_name(args.env.as_deref().unwrap_or(ENV))?,
             operator: operator_name(args.operator.as_deref().unwrap_or(OPERATOR))?,
-            operator_password: read(args.operator_password_file.as_deref())?,
+            operator_password: args
+                .operator_password_file
+                .as_deref()
+                .map(read_password)
+                .transpose()?,
             repository: None,
             recovery_file,
-            passphrase: read(args.passphrase_file.as_deref())?,
+            passphrase: args
+                .passphrase_file
+                .as_deref()
+                .map(read_passphrase)
+                .transpose()?,
             webhook,
         };
         if let Some(password) = &answers.operator_password {
@@ -323,7 +331,8 @@ impl Answers {
 }
 
 fn s3_key(args: &SetupArgs) -> Result<S3Key, CliError> {
-    let id = args.s3_key_id.clone().or(variable("AWS_ACCESS_KEY_ID"));
+    let trimmed = |name| variable(name).map(|value| value.trim().to_owned());
+    let id = args.s3_key_id.clone().or(trimmed("AWS_ACCESS_KEY_ID"));
     let secret = read(args.s3_secret_file.as_deref())?;
     if secret.is_none() && variable("AWS_SESSION_TOKEN").is_some() {
         return Err(CliError::usage(say!(
@@ -331,7 +340,7 @@ fn s3_key(args: &SetupArgs) -> Result<S3Key, CliError> {
             "备份不能使用会过期的临时 S3 密钥；请取消 AWS_SESSION_TOKEN，改用永久密钥",
         )));
     }
-    let secret = secret.or(variable("AWS_SECRET_ACCESS_KEY"));
+    let secret = secret.or(trimmed("AWS_SECRET_ACCESS_KEY"));
     if (id.is_none() || secret.is_none()) && !terminal::is_present() {
         return Err(CliError::usage(say!(
             "a bucket needs a key; specify --s3-key-id and --s3-secret-file",

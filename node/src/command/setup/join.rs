@@ -181,6 +181,7 @@ impl Inviter<'_> {
         let disk_id = membership::known_disk_id(&host.data_dir).map_err(unreadable)?;
         let fetched = self.fetch(disk_id.unwrap_or_default(), false).await?;
         let plan = Plan::to_join(host, self.token.decrypt(&fetched.settings)?, own)?;
+        plan.check_own_certificate().await?;
         let (listens, own) = (&plan.config.peer_address, &plan.config.peer_advertise);
         tell(&say!(
             "testing the connections between {own} and the cluster, in both directions",

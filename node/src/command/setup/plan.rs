@@ -14,7 +14,7 @@ use yunbase_base::identity::random_id;
 use yunbase_cli::exit::Exit;
 use yunbase_cli::failure::CliError;
 use yunbase_cli::output::print_warning;
-use yunbase_cli::read_secret;
+use yunbase_cli::{read_key, read_password, warn_of_padding};
 
 use super::answers::{Answers, RECOVERY_FILE};
 use super::host::{Host, Settings, is_used, needs_root};
@@ -86,7 +86,7 @@ fn defaults(
 }
 
 /// The path itself, or the nearest folder above it that exists.
-pub(super) fn nearest(path: &Path) -> &Path {
+pub(in crate::command) fn nearest(path: &Path) -> &Path {
     path.ancestors().find(|one| one.exists()).unwrap_or(path)
 }
 
@@ -274,6 +274,7 @@ impl Plan {
         }
         plan.check_key()?;
         plan.check_paths()?;
+        plan.check_certificate().await?;
         plan.check_space()?;
         plan.check_ports()?;
         Ok(plan)
@@ -331,7 +332,7 @@ impl Plan {
         if has_backups && self.host.is_new {
             return Err(foreign());
         }
-        let password = file.exists().then(|| read_secret(&file)).transpose()?;
+        let password = file.exists().then(|| read_password(&file)).transpose()?;
         let repository = match Repository::open(location, &password.unwrap_or_default()).await {
             Ok(repository) => repository,
             Err(Error::NotFound(_)) if !has_backups => return Ok(()),
@@ -397,7 +398,9 @@ impl Plan {
             );
             return Err(CliError::new(Exit::Unsafe, message));
         }
-        if read_secret(&path)?.len() < SECRET_BYTES_MIN && self.host.is_new {
+        let secret = read_key(&path).map_err(cannot("read", &path))?;
+        warn_of_padding(&secret, path.display());
+        if secret.len() < SECRET_BYTES_MIN && self.host.is_new {
             return Err(CliError::usage(say!(
                 "the secret in {file} has fewer than {SECRET_BYTES_MIN} characters; move the file away",
                 "{file} 中的密钥不足 {SECRET_BYTES_MIN} 个字符；请移走此文件",

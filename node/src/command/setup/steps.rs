@@ -117,7 +117,7 @@ async fn create_cluster(plan: &Plan, lock: &File) -> Result<(), CliError> {
         "正在创建集群和环境 {env}",
     ));
     let (marker, key_file) = (host.unfinished_marker(), host.beside_config(SECRET_KEY));
-    let secret = yunbase_cli::read_secret(&key_file)?;
+    let secret = yunbase_cli::read_key(&key_file).map_err(cannot("read", &key_file))?;
     let mut settings = plan.settings.clone();
     for (name, value) in [
         ("bootstrap", "true"),
@@ -169,7 +169,7 @@ async fn add_owner(plan: &Plan, client: &Client) -> Result<(), CliError> {
         None => {
             let path = plan.host.beside_config(FIRST_PASSWORD);
             create_private(plan, &path, &format!("{}\n", random_id()))?;
-            yunbase_cli::read_secret(&path)?
+            yunbase_cli::read_password(&path)?
         }
     };
     let (name, password) = (&plan.answers.operator, MemoryFile::new(&password)?);

@@ -28,13 +28,24 @@ impl Remote {
         }
         target.endpoints.rotate_left(1);
         let management = Management::of(target).await;
-        let management = management.map_err(|error| Status::unavailable(error.message))?;
+        let management = management.map_err(|error| Status::unavailable(error.message));
+        let management = management.inspect_err(note_retry)?;
         Ok(connection.insert(Arc::new(management)).clone())
     }
 
     async fn forget(&self, failed: &Arc<Management>) {
         let (_, connection) = &mut *self.0.lock().await;
         connection.take_if(|current| Arc::ptr_eq(current, failed));
+    }
+}
+
+/// `yunbase_backup` repeats the calls that end with these codes.
+fn note_retry(status: &Status) {
+    if matches!(
+        status.code(),
+        Code::Unavailable | Code::DeadlineExceeded | Code::Cancelled | Code::Unknown
+    ) {
+        crate::retries::note(status.message());
     }
 }
 
@@ -50,7 +61,7 @@ macro_rules! implement {
                 if outcome.as_ref().is_err_and(|status| status.code() != Code::NotFound) {
                     self.forget(&management).await;
                 }
-                outcome.map(tonic::Response::into_inner)
+                outcome.inspect_err(note_retry).map(tonic::Response::into_inner)
             })*)*
         }
     };

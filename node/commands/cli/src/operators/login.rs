@@ -73,7 +73,7 @@ impl LoginCommand {
         let name = name.or(self.target.operator.as_deref());
         let name = name.unwrap_or(DEFAULT_OPERATOR);
         let password = match &self.password_file {
-            Some(path) => secret::read(path)?,
+            Some(path) => secret::read_password(path)?,
             None => self.known_password(name)?,
         };
         let printed = login(&file, &target, name, password).await?;
@@ -137,6 +137,13 @@ impl LogoutCommand {
         let file = CredentialsFile::of_user()?;
         let target = self.target.resolve_with(None)?;
         let printed = logout(&file, &target, self.target.operator.as_deref()).await?;
+        // Scripts may rely on returning to the earlier operator, so only a person is asked.
+        while let Some(next) = file.find(&target.endpoints, None)?
+            && next.is_fallback
+            && confirms_logout(&next.operator)
+        {
+            logout(&file, &target, Some(&next.operator)).await?;
+        }
         match file.find(&target.endpoints, None)? {
             Some(next) => warn_of_fallback(&next.operator),
             None if target.credentials.is_some() => {
@@ -146,6 +153,12 @@ impl LogoutCommand {
         }
         self.output.printed(printed)
     }
+}
+
+fn confirms_logout(operator: &str) -> bool {
+    let english = format!("Commands would now run as `{operator}`. Sign `{operator}` out too?");
+    let chinese = format!("之后的命令将以 `{operator}` 的身份运行。是否同时退出 `{operator}`？");
+    crate::terminal::confirm(&english, &chinese, true) == Some(true)
 }
 
 /// Warns once, although a command may resolve its target several times.

@@ -186,7 +186,7 @@ async fn carry_out(verb: Verb, connection: &mut Connection) -> Result<Printed, C
                     "set the password of operator {name} and end all its sessions"
                 )));
             }
-            let present = present_password_file.as_deref().map(secret::read);
+            let present = present_password_file.as_deref().map(secret::read_password);
             let (password, made_up) = secret::password(password_file.as_deref())?;
             let request = SetOperatorPasswordRequest {
                 name: name.clone(),

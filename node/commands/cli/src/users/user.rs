@@ -20,6 +20,7 @@ use crate::environment::Environment;
 use crate::exit::Exit;
 use crate::failure::{CliError, conclude};
 use crate::output::Printed;
+use crate::terminal;
 
 /// The number of users that are printed by default.
 const LIST_USERS_DEFAULT: u32 = 100;
@@ -50,7 +51,13 @@ enum Verb {
     /// Allow a disabled user to sign in again
     Enable(Who),
     /// Delete a user with all their sessions and sign-in methods; their documents are kept
-    Delete(Who),
+    Delete {
+        #[command(flatten)]
+        who: Who,
+        /// Do not ask for confirmation at a terminal
+        #[arg(long)]
+        yes: bool,
+    },
     /// Write a user's account, documents and files to a directory
     Export(personal_data::ExportArgs),
     /// Remove a user's account, documents and files, also from later restores
@@ -161,7 +168,7 @@ impl UserCommand {
             Verb::Create(args) => session.create(args).await,
             Verb::Disable(who) => session.set_disabled(who, true).await,
             Verb::Enable(who) => session.set_disabled(who, false).await,
-            Verb::Delete(who) => session.delete(who).await,
+            Verb::Delete { who, yes } => session.delete(who, yes).await,
             Verb::Export(args) => {
                 personal_data::export(
                     &mut session.connection,
@@ -292,10 +299,17 @@ impl Session {
         self.shared.output.value(&result)
     }
 
-    async fn delete(&mut self, who: Who) -> Result<(), CliError> {
+    async fn delete(&mut self, who: Who, yes: bool) -> Result<(), CliError> {
         let what = format!("delete the user {}", who.user);
         if self.shared.only_say(&self.target, &what) {
             return Ok(());
+        }
+        let (user, env) = (&who.user, &self.target.env);
+        let english =
+            format!("Delete the user {user} of environment {env}? This cannot be undone.");
+        let chinese = format!("删除环境 {env} 的用户 {user}？此操作无法撤销。");
+        if !yes && terminal::confirm(&english, &chinese, false) == Some(false) {
+            return Err(CliError::new(Exit::Unsafe, "the user was not deleted"));
         }
         let (uid, username) = who.split();
         let request = DeleteUserRequest {
