@@ -54,8 +54,11 @@ function logged(address) {
 
 test('AU03 AU13 AU14: one user has an address and a phone, changes the address, and sets a password by code', async () => {
   const { succeed, call } = await visit();
+  await succeed('signUp', { email: 'Bo@example.com', password: 'weak' });
+  const token = logged('bo@example.com');
+  assert.match((await call('verifyOtp', { token })).message, /a password must have.*same verification code/);
   await succeed('signUp', { email: 'Bo@example.com', password: PASSWORD, nickname: '小波' });
-  const { id } = await succeed('verifyOtp', { token: logged('bo@example.com') });
+  const { id } = await succeed('verifyOtp', { token });
   await succeed('updateUser', { phone: '13800000002' });
   await succeed('verifyOtp', { phone: '13800000002', token: logged('+86 13800000002') });
   await succeed('updateUser', { email: 'bo@example.org' });

@@ -3,7 +3,8 @@
 //! A code belongs to one address, lasts ten minutes and allows five guesses. The right guess turns it into a token, which is used
 //! once. Each step is one conditional write, so concurrent requests gain nothing.
 //!
-//! js-sdk verifies the code with every attempt to set a password, so a refused attempt lets the code be verified again.
+//! js-sdk verifies the code with every attempt to set a password, so a refused attempt lets the code be verified again. Its `signUp`
+//! also requests a code with every attempt, so the next request after a refused sign-up gets the same code, without a message.
 
 mod accounts;
 mod confirmation;
@@ -23,7 +24,7 @@ use crate::contact::{Contact, normalize_typed};
 use crate::error::{AuthError, AuthResult, Reason};
 use crate::sessions::{equal, token_hash};
 use crate::store::Scope;
-use crate::throttle::keyed_hash;
+use crate::throttle::{keyed_hash, network_of};
 use crate::users::{Identity, no_user};
 use crate::{Auth, random};
 
@@ -101,6 +102,7 @@ pub(crate) enum Target {
 pub(crate) struct Sent {
     pub(crate) id: String,
     pub(crate) is_user: bool,
+    pub(crate) expires_in_s: i64,
 }
 
 fn refused(message: &str) -> AuthError {
@@ -178,6 +180,15 @@ impl Auth {
             }
             _ => {}
         }
+        if owner.is_none()
+            && let Some(kept) = self.take_kept_code(scope, to, asked_by).await?
+        {
+            return Ok(Sent {
+                id: kept.id,
+                is_user: false,
+                expires_in_s: (kept.expires_at_ms - scope.now_ms) / 1000,
+            });
+        }
         let number = u64::from_be_bytes(random::bytes(&*self.random));
         let (id, code) = (
             random::hex::<16>(&*self.random),
@@ -206,6 +217,7 @@ impl Auth {
         Ok(Sent {
             id,
             is_user: owner.is_some(),
+            expires_in_s: LIFE_MS / 1000,
         })
     }
 
@@ -266,6 +278,41 @@ impl Auth {
                 doc! { "reopened": true },
             )
             .await
+    }
+
+    /// Like [`Self::reopen_code`], and keeps the code for this client's next request.
+    async fn keep_code(&self, scope: &Scope, token: &str) -> AuthResult<()> {
+        let client = self.client_hash(scope).await?;
+        let kept = doc! { "reopened": true, "kept_for": client };
+        self.store
+            .set_all(scope, CODES, by_token(scope, token), kept)
+            .await
+    }
+
+    /// The code that was kept for this client, if half of its life is left. It is returned once, so that a user who asks again
+    /// gets a message. It gains neither time nor guesses.
+    async fn take_kept_code(
+        &self,
+        scope: &Scope,
+        to: &Contact,
+        asked_by: Option<&str>,
+    ) -> AuthResult<Option<Code>> {
+        let client = self.client_hash(scope).await?;
+        let kept = doc! {
+            "contact": to.id(), "kept_for": client, "asked_by": asked_by.unwrap_or_default(), "reopened": true,
+            "guesses": { "$lt": GUESSES_MAX }, "expires_at_ms": { "$gt": scope.now_ms + LIFE_MS / 2 },
+        };
+        let taken = doc! { "$unset": { "kept_for": "" } };
+        self.store.update(scope, CODES, kept, taken).await
+    }
+
+    async fn client_hash(&self, scope: &Scope) -> AuthResult<String> {
+        let secret = self.secret(scope).await?;
+        Ok(hex::encode(keyed_hash(
+            &secret,
+            "client",
+            &network_of(scope.address),
+        )))
     }
 
     /// Uses up a token, if it proves `contact`.

@@ -101,11 +101,14 @@ impl Auth {
     ) -> AuthResult<Credentials> {
         self.require_enabled(scope, names::CODE)?;
         self.require_enabled(scope, names::CODE_SIGN_UP)?;
-        if let Err(error) = self
+        if let Err(mut error) = self
             .check_account(scope, None, (username, password, profile))
             .await
         {
-            self.reopen_code(scope, token).await?;
+            self.keep_code(scope, token).await?;
+            error
+                .message
+                .push_str("; sign up again with the same verification code");
             return Err(error);
         }
         let anonymous = match anonymous_token {

@@ -334,3 +334,34 @@ async fn a_number_that_release_0_3_stored_keeps_its_user() {
         assert!(attach(&ann, "13800000001").await && attach(&eve, typed).await);
     }
 }
+
+#[tokio::test]
+async fn a_sign_up_that_is_repeated_after_a_weak_password_sends_no_second_message() {
+    let (bed, profile) = (Bed::new(), Profile::default());
+    let sign_up = async |name, seconds, password| {
+        let scope = bed.at(seconds);
+        let token = bed.token(&scope, name, None).await;
+        let account = (None, Some(password), &profile);
+        bed.auth
+            .sign_up_with_code(&scope, (&email(name), &token), account, None)
+            .await
+            .is_ok()
+    };
+    let sent = || bed.inbox.0.lock().len();
+    assert!(!sign_up("ann", 0, "weak").await && !sign_up("ann", 10, "feeble").await);
+    assert!(sign_up("ann", 20, PASSWORD).await);
+    assert_eq!(sent(), 1);
+
+    // Another client, a second request and a late request each get a new code.
+    assert!(!sign_up("bob", 0, "weak").await);
+    let other = Scope {
+        address: [192, 0, 2, 77].into(),
+        ..bed.at(60)
+    };
+    for (scope, total) in [(other, 3), (bed.at(120), 3), (bed.at(121), 4)] {
+        bed.ask(&scope, "bob", None).await.unwrap();
+        assert_eq!(sent(), total);
+    }
+    assert!(!sign_up("cat", 0, "weak").await && sign_up("cat", 300, PASSWORD).await);
+    assert_eq!(sent(), 6);
+}

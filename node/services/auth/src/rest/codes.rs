@@ -48,7 +48,7 @@ pub(super) async fn send(auth: &Auth, request: &Request) -> AuthResult<Value> {
         .send_code(&request.scope, &required_contact(request)?, target, uid)
         .await?;
     Ok(
-        json!({ "verification_id": sent.id, "is_user": sent.is_user, "expires_in": CODE_MINUTES * 60 }),
+        json!({ "verification_id": sent.id, "is_user": sent.is_user, "expires_in": sent.expires_in_s }),
     )
 }
 
