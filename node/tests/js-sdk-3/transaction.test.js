@@ -72,6 +72,32 @@ test('TX02: js-sdk 3 on Node.js throws when a commit fails', async () => {
   await auth.signOut().catch(() => {});
 });
 
+test('js-sdk 3 on Node.js prints a refused write, and throws it only in a transaction', async (t) => {
+  const [name, closed, ann] = [await newCollection(), await newCollection('adminonly'), await newUser()];
+  app.registerHost(nextHost(), 'http');
+  assert.equal((await auth.signInWithPassword({ username: ann.username, password: PASSWORD })).error, null);
+  const { mock } = t.mock.method(console, 'warn', () => {});
+  const [own, other, denied] = [db().collection(name), db().collection(closed), 'DATABASE_PERMISSION_DENIED'];
+  assert.equal((await own.add({ _id: 'a' })).id, 'a');
+  for (const [call, code, expected = {}] of [
+    [() => own.add({ _id: 'a' }), 'DATABASE_DUPLICATE_WRITE'],
+    [() => own.add([{ _id: 'a' }]), 'DATABASE_DUPLICATE_WRITE', { ids: [] }],
+    [() => other.doc('a').set({ n: 1 }), denied],
+    [() => other.where({ n: 1 }).update({ n: 2 }), denied],
+    [() => other.doc('a').remove(), denied],
+    [() => other.count(), denied],
+  ]) {
+    const { requestId, ...result } = JSON.parse(JSON.stringify(await call()));
+    assert.deepEqual(result, expected);
+    assert.match(mock.calls.at(-1).arguments[1].text, new RegExp(`^${code}: .*${requestId}`));
+  }
+  assert.equal((await other.get()).code, denied);
+  const transaction = await db().startTransaction();
+  await assert.rejects(transaction.collection(closed).doc('a').update({ n: 1 }), { code: denied });
+  await transaction.rollback();
+  await auth.signOut();
+});
+
 test('TX02: a failed commit of js-sdk 3 fails in the transport of a Mini Program, and keeps its status in a browser', async () => {
   const ended = await begin(administrator);
   assert.equal((await commit(administrator, ended)).status, 200);

@@ -142,6 +142,9 @@ impl Gateway {
             }
             Protocol::Rest => match outcome {
                 Ok(answer) => rest::respond(Ok(answer), &head.request_id),
+                Err(failure) if trace.is_outside_transaction => {
+                    rest::respond_outside_transaction(&head.parts, failure, &head.request_id)
+                }
                 Err(failure) => rest::respond_to_failure(&head.parts, failure, &head.request_id),
             },
             Protocol::Storages | Protocol::Functions | Protocol::ClientCredential => {

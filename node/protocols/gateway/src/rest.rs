@@ -6,6 +6,7 @@
 
 mod commands;
 mod failed_commit;
+mod ignored_refusal;
 pub(crate) mod respond;
 mod route;
 
@@ -17,6 +18,7 @@ use axum::http::request::Parts;
 use bson::Bson;
 
 pub(super) use failed_commit::respond_to_failure;
+pub(super) use ignored_refusal::respond_outside_transaction;
 pub(super) use respond::respond;
 
 use yunbase_base::call::{Failure, Retry};
@@ -46,13 +48,16 @@ pub(super) async fn answer(
 ) -> Result<Answer, Failure> {
     let now_unix_ms = state.clock.now_unix_ms();
     head::check_headers(&parts.headers, state.limits.header_bytes_max)?;
-    let credentials = credentials(parts)?;
     // Many calls have no body, and some clients then send nothing at all.
     let members = if body.iter().all(u8::is_ascii_whitespace) {
-        Members::from_entries(Vec::new())
+        Ok(Members::from_entries(Vec::new()))
     } else {
-        Members::parse(body, &state.limits)?
+        Members::parse(body, &state.limits)
     };
+    trace.is_outside_transaction = members
+        .as_ref()
+        .is_ok_and(|members| members.raw("transactionId").is_none());
+    let (credentials, members) = (credentials(parts)?, members?);
     let request = Proving {
         state,
         parts,

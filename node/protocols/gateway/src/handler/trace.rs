@@ -56,6 +56,8 @@ pub(crate) struct Trace {
     pub(crate) identified: Option<Caller>,
     /// An error that the protocol returns as a successful response.
     pub(crate) refusal: Option<Failure>,
+    /// The body of a REST request was read, and names no transaction.
+    pub(crate) is_outside_transaction: bool,
 }
 
 impl Trace {

@@ -21,7 +21,7 @@ const MESSAGE_CHARS_MAX: usize = 200;
 
 /// The transports of js-sdk that ignore an error status.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Transport {
+pub(super) enum Transport {
     Node,
     MiniProgram,
 }
@@ -35,9 +35,18 @@ pub(crate) fn respond_to_failure(
     let must_throw = failure.code == ErrorCode::ServerTimeout
         || crate::overload::is_refusal(&failure)
         || is_commit(parts);
-    let Some(transport) = transport_of(parts).filter(|_| must_throw) else {
-        return respond(Err(failure), request_id);
-    };
+    match transport_of(parts).filter(|_| must_throw) {
+        Some(transport) => fail_transport(transport, failure, request_id),
+        None => respond(Err(failure), request_id),
+    }
+}
+
+/// The response that makes `transport` throw.
+pub(super) fn fail_transport(
+    transport: Transport,
+    failure: Failure,
+    request_id: &str,
+) -> Response<Body> {
     let failure = as_rest_spells_it(failure);
     let location = invalid_url(&failure);
     let mut response = respond(Err(failure), request_id);
@@ -51,7 +60,7 @@ pub(crate) fn respond_to_failure(
     response
 }
 
-fn transport_of(parts: &Parts) -> Option<Transport> {
+pub(super) fn transport_of(parts: &Parts) -> Option<Transport> {
     let starts = |name: &str, prefix: &str| {
         head::text(&parts.headers, name).is_some_and(|value| value.starts_with(prefix))
     };
