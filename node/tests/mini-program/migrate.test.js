@@ -54,9 +54,9 @@ test('a dry run changes nothing, and its diff is what a real run does', () => {
   const words = ['migrate', project, '--url', 'https://a.example.com', '--url', 'https://b.example.com:8443/'];
   const printed = yunbase(...words, '--dry-run');
   assert.deepEqual(contents(project), PROJECT);
-  assert.match(printed, /\* Run this service yourself.*\n +miniprogram\/pages\/index\/index\.js:4\n/);
-  assert.match(printed, /Edit yunbase\.json:\n.*\n.*PRIVATE gives empty lists.*\n +"teas": \{"rules": "ADMINWRITE"\}\n/);
-  assert.doesNotMatch(printed, /Do this first/);
+  assert.match(printed, /\d\. Run this service yourself.*\n +miniprogram\/pages\/index\/index\.js:4\n/);
+  assert.match(printed, /Money and access:\n +1\. Set the rules.*\n +teas: \S+:\d+ → "ADMINWRITE" \[teas-\w{6}\] \(every user reads all\)\n/);
+  assert.doesNotMatch(printed, /--env NAME/);
   assert.match(printed, /socket +wss:\/\/a\.example\.com;wss:\/\/b\.example\.com:8443/);
   assert.doesNotMatch(printed, /不校验合法域名/);
   const applied = spawnSync('git', ['apply', '-'], { cwd: patched, input: printed, encoding: 'utf8' });
@@ -93,6 +93,7 @@ test('bad arguments are refused before anything is written', () => {
   const project = folder(PROJECT);
   for (const [words, status, message] of [
     [['--url', 'api.example.com'], 2, /expected http:\/\/ or https:\/\//],
+    [['--url', url, '--apply', 'teas-000000'], 5, /does not offer `teas-000000`/],
     [['--url', url, '--env', "a'b"], 2, /invalid environment name/],
     [['--url', url, '--data', folder({ 'database_export-Zk3.json': '{}' }), ...target], 2, /rename each .* to COLLECTION\.json/],
     [['--url', url, '--files', folder(FILES), '--target', url, '--env', 'demo'], 3, /no credentials/],
@@ -176,8 +177,14 @@ test('the suggested rules show users their own documents and no others', async (
   const declared = JSON.parse(contents(project)['yunbase.json']);
   assert.deepEqual(declared.policy, { shared_workers: true, auto_indexes: true, prefix_redirects: true, strict_callbacks: true, hold_connections: true, 'env.result_bytes': '4GiB', invoke_default: "auth.loginType == 'WECHAT'", 'invoke.buy': "auth.loginType == 'WECHAT'", 'invoke.paid': false });
   assert.deepEqual(declared.collections.sessions, { rules: 'ADMINONLY' });
-  Object.assign(declared.collections, JSON.parse(`{${report.without_rules.map(({ add }) => add)}}`));
-  writeFileSync(path.join(project, 'yunbase.json'), JSON.stringify({ ...declared, aliases: [] }));
+  const apply = ['migrate', project, '--url', url, '--env', 'rules', '--apply', report.edits.map(({ id }) => id).join()];
+  assert.match(json(...apply, '--dry-run').diff, /^\+.*"invoke\.buy": false/m);
+  apply[apply.length - 1] = report.edits.filter((edit) => edit.path[0] === 'collections').map(({ id }) => id).join();
+  for (const count of [2, 0]) {
+    const { applied, without_rules: left } = json(...apply);
+    assert.deepEqual([applied.length, left], [count, []]);
+  }
+  writeFileSync(path.join(project, 'yunbase.json'), JSON.stringify({ ...JSON.parse(contents(project)['yunbase.json']), aliases: [] }));
   writeFileSync(path.join(project, 'cloudfunctions/buy/index.js'), 'exports.main = () => process.env.WX_OPENID;');
   const env = [...target, '--env', 'rules'];
   yunbase('env', 'create', 'rules', ...target);

@@ -1,5 +1,8 @@
 //! Finds the project's sites and their rewrites, and says how to publish them.
 
+mod output;
+pub(crate) mod settings;
+
 use serde_json::Value;
 use yunbase_cli::output::shell::word;
 use yunbase_cli::text;
@@ -11,18 +14,9 @@ use crate::layout::{CLOUDBASERC, Kind, Layout};
 use crate::report::{Finding, Step, Task};
 use crate::text::line_of;
 use crate::tree::{Tree, child, extension, file_name, is_within, parent, relative, resolve};
+use output::output;
 
 const INDEX: &str = "index.html";
-/// Build tools, and where they put a static site by default.
-const BUILDERS: [(&str, &str); 7] = [
-    ("next", "out"),
-    ("nuxt", ".output/public"),
-    ("react-scripts", "build"),
-    ("vite", "dist"),
-    ("@vue/cli-service", "dist"),
-    ("umi", "dist"),
-    ("html-webpack-plugin", "dist"),
-];
 /// An app with one of these has paths that are not files.
 const ROUTERS: [&str; 4] = ["vue-router", "react-router", "react-router-dom", "umi"];
 
@@ -40,7 +34,11 @@ impl Site {
     fn new(tree: &Tree, folder: Option<String>, mount: &str) -> Self {
         let manifest = folder
             .as_deref()
-            .map(|folder| manifest(tree, parent(folder)))
+            .map(|folder| {
+                let builds_it = |package: &&str| output(tree, package).as_deref() == Some(folder);
+                let package = folders_with(tree, "package.json").find(builds_it);
+                manifest(tree, package.unwrap_or(parent(folder)))
+            })
             .unwrap_or_default();
         let has_router = ROUTERS.iter().any(|name| depends_on(&manifest, name));
         Self {
@@ -97,15 +95,6 @@ fn folders_with<'t>(tree: &'t Tree, name: &'t str) -> impl Iterator<Item = &'t s
     tree.files()
         .filter(move |path| file_name(path) == name)
         .map(parent)
-}
-
-/// The folder into which the package in `folder` builds a site.
-fn output(tree: &Tree, folder: &str) -> Option<String> {
-    let manifest = manifest(tree, folder);
-    let builder = BUILDERS
-        .iter()
-        .find(|(name, _)| depends_on(&manifest, name));
-    builder.map(|(_, output)| child(folder, output))
 }
 
 /// Returns the sites, and the rewrites that lead to functions.
@@ -240,7 +229,17 @@ fn rewrites(
 }
 
 pub(crate) fn step(tree: &Tree, layout: &Layout, sites: &[Site]) -> Option<Step> {
-    let message = match sites {
+    // A computed folder at the path of a known site is that site.
+    let is_known = |mount: &str| {
+        sites
+            .iter()
+            .any(|it| it.folder.is_some() && it.mount == mount)
+    };
+    let sites: Vec<&Site> = sites
+        .iter()
+        .filter(|it| it.folder.is_some() || !is_known(&it.mount))
+        .collect();
+    let message = match sites[..] {
         [] => return None,
         [site] if site.is_whole(layout) => {
             let (command, folder) = (site.command("")?, tree.display(""));
@@ -257,7 +256,7 @@ pub(crate) fn step(tree: &Tree, layout: &Layout, sites: &[Site]) -> Option<Step>
                     .map_or_else(|| "…".to_owned(), |folder| relative("", folder));
                 format!("{folder} → DIR/{}", site.mount)
             };
-            let parts = Vec::from_iter(sites.iter().map(part)).join(", ");
+            let parts = Vec::from_iter(sites.iter().copied().map(part)).join(", ");
             text!(
                 "An environment has one site, and all its files are public. Copy the built pages, without functions and settings, into one folder ({parts}), each app to a path of its own, and publish it with `yunbase site deploy DIR`.",
                 "每个环境只有一个网站，其中的文件都是公开的。请把构建好的页面（不含云函数和配置）复制到同一个目录（{parts}），每个应用各占一个路径，然后用 `yunbase site deploy DIR` 发布。"
@@ -269,3 +268,6 @@ pub(crate) fn step(tree: &Tree, layout: &Layout, sites: &[Site]) -> Option<Step>
         message,
     })
 }
+
+#[cfg(test)]
+mod tests;

@@ -1,6 +1,7 @@
 //! Finds the kind of a project, the root of its Mini Program, its entry files and its functions.
 
 mod back_end;
+mod other_apps;
 
 use std::collections::BTreeMap;
 
@@ -75,6 +76,9 @@ pub(crate) struct Layout {
     pub(crate) other_projects: Vec<String>,
     /// The main package comes first. [`Kind::Web`] has none.
     pub(crate) packages: Vec<Package>,
+    /// The roots of further Mini Programs, whose packages are among `packages`.
+    joined_apps: Vec<String>,
+    other_apps: Vec<other_apps::OtherApp>,
     /// Every folder whose scripts are not the app's.
     function_roots: Vec<String>,
     /// The functions that `yunbase deploy` finds, each with its folder.
@@ -97,6 +101,7 @@ impl Layout {
             );
             CliError::new(Exit::Unsafe, message)
         })?;
+        let declared = root.clone();
         let (kind, root) = match application(tree, &project, &root, &config) {
             Err(_) if config.is_null() && is_web_project(tree) => (Kind::Web, root),
             found => found?,
@@ -120,6 +125,8 @@ impl Layout {
             app_project: project,
             other_projects: Vec::new(),
             packages,
+            joined_apps: Vec::new(),
+            other_apps: Vec::new(),
             function_roots: Vec::new(),
             functions: BTreeMap::new(),
             new_function_root: String::new(),
@@ -128,6 +135,7 @@ impl Layout {
         };
         layout.choose_project(tree)?;
         layout.read_functions(tree)?;
+        layout.find_other_apps(tree, &declared)?;
         Ok(layout)
     }
 
@@ -135,6 +143,20 @@ impl Layout {
         self.packages
             .first()
             .map_or(&self.project, |package| &package.root)
+    }
+
+    /// The roots of all Mini Programs that are migrated. One within another comes after it.
+    pub(crate) fn app_roots(&self) -> impl DoubleEndedIterator<Item = &str> {
+        [self.root()]
+            .into_iter()
+            .chain(self.joined_apps.iter().map(String::as_str))
+    }
+
+    /// The folder from which absolute paths in the file `path` start.
+    pub(crate) fn app_root(&self, path: &str) -> &str {
+        self.app_roots()
+            .rfind(|root| is_within(path, root))
+            .unwrap_or(self.root())
     }
 
     /// The root of the package whose copy of the client `path` can reach.
@@ -155,7 +177,8 @@ impl Layout {
                 .iter()
                 .any(|output| is_within(path, output));
         self.kind != Kind::Web
-            && is_within(path, self.root())
+            && is_within(path, self.app_root(path))
+            && !self.other_apps.iter().any(|app| is_within(path, &app.root))
             && !self.is_function(path)
             && !is_output
     }

@@ -20,11 +20,13 @@
 //! | `flow` | follows values through the scripts, for the survey |
 //! | `export`, `pull` | import exported collections and files; copy them from the vendor |
 //! | `report`, `diff` | output |
+//! | `apply` | makes the edits that the owner chooses from the report |
 //! | `script`, `json`, `wxml`, `server` | parse scripts, JSON, markup and `--url` |
 //! | `text` | line numbers, and edits of text |
 
 #![forbid(unsafe_code)]
 
+mod apply;
 mod before_upload;
 mod cloudbaserc;
 mod commands;
@@ -76,6 +78,7 @@ The report is text unless -o json or -o jsonl is given. The text is Chinese unde
 
 Examples:
   yunbase migrate ./shop --url https://api.example.com --dry-run
+  yunbase migrate ./shop --url https://api.example.com --apply fakePay-225d27,goods-2fd777
   yunbase migrate ./shop --url https://api.example.com --pull cloud1-abc --secret-file appsecret.txt
   yunbase migrate ./shop --url https://api.example.com --data ./export --files ./storage";
 
@@ -93,6 +96,9 @@ pub struct MigrateCommand {
     /// Print a diff and the report without changing anything
     #[arg(long)]
     dry_run: bool,
+    /// Write these edits to yunbase.json; the report shows their ids in brackets
+    #[arg(long, value_name = "ID", value_delimiter = ',')]
+    apply: Vec<String>,
     /// Make WeChat DevTools run `yunbase deploy` before each upload of the app
     #[arg(long)]
     deploy_on_upload: bool,
@@ -100,7 +106,7 @@ pub struct MigrateCommand {
     #[arg(long)]
     phone_check: bool,
     /// Remove that page, its function and its collection from the project, and do nothing else
-    #[arg(long, conflicts_with_all = ["url", "phone_check", "deploy_on_upload", "import"])]
+    #[arg(long, conflicts_with_all = ["url", "apply", "phone_check", "deploy_on_upload", "import"])]
     remove_phone_check: bool,
     /// Import the exported collections in this directory, one COLLECTION.json each
     #[arg(long, value_name = "DIR", group = "import")]
@@ -178,8 +184,15 @@ impl Invocation {
             urls: command.url,
             env,
         };
-        let (tree, mut report) =
-            plan::plan(directory, &options, &export, command.dry_run, findings)?;
+        let (tree, mut report) = apply::plan_with(&command.apply, &mut export, |export| {
+            plan::plan(
+                directory,
+                &options,
+                export,
+                command.dry_run,
+                findings.clone(),
+            )
+        })?;
         refusals::add(&tree, &mut report)?;
         if !command.dry_run {
             tree.commit()?;

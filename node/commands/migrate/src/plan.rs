@@ -5,6 +5,7 @@ use std::path::Path;
 use yunbase_base::cluster::aliases::ALIASES_MAX;
 use yunbase_cli::failure::CliError;
 use yunbase_cli::language::Text;
+use yunbase_cli::output::shell::word;
 use yunbase_cli::text;
 
 use crate::export::Export;
@@ -57,6 +58,18 @@ pub(crate) fn plan(
         let web = web::stage(&mut tree, &layout, options)?;
         let existing = tree.json(&path)?;
         survey = survey::run(&tree, &layout, &web, &existing, !dry_run, &mut findings);
+        let unsurveyed = layout.strings_of_other_apps(&tree);
+        survey.closed.retain(|name| !unsurveyed.contains(name));
+        survey
+            .proposals
+            .retain(|it| !unsurveyed.contains(it.edit.name()));
+        hosting::settings::report(
+            &tree,
+            &layout,
+            options.env.as_deref(),
+            !dry_run,
+            &mut findings,
+        );
         survey.adjust(export, options, &existing, &mut findings);
         survey
             .files
@@ -64,6 +77,7 @@ pub(crate) fn plan(
         project_file::stage(&mut tree, &path, &survey)?;
         inferred::stage_collections(&mut tree, &layout, &mut survey, &mut findings)?;
     }
+    last_steps.extend(layout.report_other_apps(&tree, &mut findings));
     let check = match options.phone_check {
         true => Some(phone_check::stage(&mut tree, &layout, installed.is_built)?),
         false => None,
@@ -82,6 +96,7 @@ pub(crate) fn plan(
     }
     findings.sort();
     findings.dedup();
+    let settings = tree.json(&path)?;
     let mut report = Report {
         dry_run,
         kind: match layout.kind {
@@ -102,10 +117,16 @@ pub(crate) fn plan(
             }],
             false => steps(&tree, &layout, &survey, &findings),
         },
-        access: survey.access(&tree.json(&path)?),
-        without_rules: survey.without_rules(&tree.json(&path)?),
+        access: survey.access(&settings),
+        without_rules: survey.without_rules(&settings),
         aliases: survey.environments,
         collections: survey.collections,
+        proposals: survey.proposals,
+        edits: Vec::new(),
+        applied: Vec::new(),
+        project_file: path,
+        settings,
+        command: command_line(folder, options),
         imported: None,
         pulled: None,
         findings,
@@ -117,7 +138,21 @@ pub(crate) fn plan(
     };
     report.configure.extend(last_steps);
     report.configure.extend(check);
+    report.complete(&tree);
     Ok((tree, report))
+}
+
+/// The options that are left out have lasting effects.
+fn command_line(folder: &Path, options: &install::Options) -> String {
+    let mut words = vec![format!("yunbase migrate {}", word(folder))];
+    words.extend(
+        options
+            .urls
+            .iter()
+            .map(|url| format!("--url {}", word(url.http()))),
+    );
+    words.extend(options.env.iter().map(|env| format!("--env {env}")));
+    words.join(" ")
 }
 
 fn push_step(appid: &str, survey: &Survey) -> Text {
@@ -228,8 +263,8 @@ fn steps(tree: &Tree, layout: &Layout, survey: &Survey, findings: &[Finding]) ->
         let names: Vec<&str> = survey.variables.iter().map(String::as_str).collect();
         let names = names.join(", ");
         let message = text!(
-            "Functions read the environment variables {names}. Copy those that are set in the vendor's console: secrets with `yunbase fn config FUNCTION --secret NAME` after the first deploy, and the others to `envVariables` in cloudbaserc.json.",
-            "云函数会读取环境变量 {names}。请复制其中已在云开发控制台设置的变量：机密在首次部署后用 `yunbase fn config FUNCTION --secret NAME` 保存，其余写入 cloudbaserc.json 的 `envVariables`。"
+            "Functions read the environment variables {names}. Copy those that are set in the vendor's console: secrets with `yunbase fn config FUNCTION --secret NAME` after the first deploy, and the others to `functions.FUNCTION.envVariables` in {file}. If a function cannot load without a secret, first give it a random value there, which the secret overrides.",
+            "云函数会读取环境变量 {names}。请复制其中已在云开发控制台设置的变量：机密在首次部署后用 `yunbase fn config FUNCTION --secret NAME` 保存，其余写入 {file} 的 `functions.FUNCTION.envVariables`。如果云函数缺少某个机密就无法加载，请先在该处填入一个随机值，之后机密会覆盖它。"
         );
         add("variables", message);
     }

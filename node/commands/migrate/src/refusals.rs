@@ -65,7 +65,7 @@ pub(crate) fn add(tree: &Tree, report: &mut Report) -> Result<(), CliError> {
             .into_iter()
             .map(|finding| finding.to(Task::EditCode)),
     );
-    report.findings.sort();
+    report.sort_findings();
     Ok(())
 }
 

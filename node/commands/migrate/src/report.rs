@@ -1,12 +1,15 @@
-//! The result of a migration. It is printed as JSON, or as text by the submodule.
+//! The result of a migration. It is printed as JSON, or as text by the submodules.
 //!
 //! Every sentence is a [`Text`], so that none can be added in only one language. JSON has the English one.
 
+mod proposal;
+mod tasks;
 mod text;
 
 use std::collections::BTreeSet;
 
 use serde::Serialize;
+use serde_json::Value;
 use yunbase_cli::language::{Language, Text};
 use yunbase_pull::Pulled;
 
@@ -14,7 +17,8 @@ use crate::export::Imported;
 use crate::script::Unreadable;
 use crate::server::ServerUrl;
 use crate::text::line_of;
-use crate::tree::Change;
+use crate::tree::{Change, Tree, child};
+pub(crate) use proposal::{Edit, Offer, Proposal};
 
 /// What the user must do about a finding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -41,7 +45,7 @@ impl Task {
                 Self::EditCode
             }
             "manager" | "merchant" | "model" | "web" => Self::EditCode,
-            "aliases" | "collection" => Self::EditProjectFile,
+            "aliases" | "collection" | "rules" => Self::EditProjectFile,
             "library" | "plugin" | "seed" | "skipped" | "syntax" => Self::Check,
             _ => Self::Copy,
         }
@@ -49,7 +53,7 @@ impl Task {
 }
 
 /// Something that the migration cannot handle.
-#[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 pub(crate) struct Finding {
     pub(crate) file: String,
     /// `None` if the finding is about the whole file.
@@ -63,6 +67,15 @@ pub(crate) struct Finding {
     /// `file` in both languages, if it names a part of the old environment.
     #[serde(skip)]
     subject: Option<Text>,
+    /// Where to look, if the finding is about a whole file or folder.
+    #[serde(skip)]
+    start: Option<(String, usize)>,
+    /// Set if the kind does not say so.
+    #[serde(skip)]
+    is_about_money: bool,
+    /// The edits of which the owner may choose one.
+    #[serde(skip)]
+    edits: Vec<Edit>,
 }
 
 impl Finding {
@@ -75,6 +88,9 @@ impl Finding {
             name: None,
             task: Task::of(kind),
             subject: None,
+            start: None,
+            is_about_money: false,
+            edits: Vec::new(),
         }
     }
 
@@ -99,6 +115,27 @@ impl Finding {
             ),
             name: Some(name.to_owned()),
             ..self
+        }
+    }
+
+    pub(crate) fn about_money(self) -> Self {
+        Self {
+            is_about_money: true,
+            ..self
+        }
+    }
+
+    /// Adds an edit of the project file that would settle it.
+    pub(crate) fn offer(mut self, path: &[&str], value: impl Into<Value>) -> Self {
+        self.edits.push(Edit::new(path, &value.into()));
+        self
+    }
+
+    fn place(&self, language: Language) -> (&str, Option<usize>) {
+        match (&self.subject, &self.start) {
+            (Some(subject), _) => (subject.get(language), None),
+            (_, Some((file, line))) => (file, Some(*line)),
+            _ => (&self.file, self.line),
         }
     }
 
@@ -135,9 +172,31 @@ pub(crate) struct WithoutRules {
     /// The member of `collections` that fits the uses best, and why.
     pub(crate) add: String,
     pub(crate) reason: Text,
-    /// False if `add` has no rules, because the code shows none that both work and are safe.
+    /// The rules in `add`; `None` if the code shows none that both work and are safe.
     #[serde(skip)]
-    pub(crate) has_suggestion: bool,
+    pub(crate) rules: Option<Value>,
+    /// The queries that may fail under `rules`, or else under the default.
+    pub(crate) refused: Vec<Refused>,
+    /// The modes between which the owner may choose, if there are no `rules`.
+    #[serde(skip)]
+    pub(crate) choices: &'static [&'static str],
+}
+
+impl WithoutRules {
+    fn edits(&self) -> Vec<Edit> {
+        let path = ["collections", &self.collection, "rules"];
+        let choices = self.choices.iter().map(|&mode| Value::from(mode));
+        let values = self.rules.iter().cloned().chain(choices);
+        values.map(|rules| Edit::new(&path, &rules)).collect()
+    }
+}
+
+/// A query of a page that rules do not admit, or that could not be checked.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+pub(crate) struct Refused {
+    pub(crate) file: String,
+    pub(crate) line: usize,
+    pub(crate) reason: Text,
 }
 
 /// Members of `yunbase.json` that the migration has chosen for one reason.
@@ -219,4 +278,72 @@ pub(crate) struct Report {
     pub(crate) findings: Vec<Finding>,
     pub(crate) configure: Vec<Step>,
     pub(crate) domains: Domains,
+    pub(crate) edits: Vec<Offer>,
+    /// The edits that `--apply` has made in this run.
+    pub(crate) applied: Vec<Edit>,
+    #[serde(skip)]
+    pub(crate) proposals: Vec<Proposal>,
+    /// The path of `yunbase.json`.
+    #[serde(skip)]
+    pub(crate) project_file: String,
+    /// Its content after this run.
+    #[serde(skip)]
+    pub(crate) settings: Value,
+    /// The command line that repeats the migration.
+    #[serde(skip)]
+    pub(crate) command: String,
+}
+
+impl Report {
+    /// By file and line, except that an app that stays at the vendor comes first.
+    pub(crate) fn sort_findings(&mut self) {
+        self.findings.sort();
+        self.findings.sort_by_key(|finding| finding.kind != "app");
+    }
+
+    /// Gives a line to the tasks that have none, and collects the edits.
+    pub(crate) fn complete(&mut self, tree: &Tree) {
+        self.sort_findings();
+        for finding in self.findings.iter_mut().filter(|it| it.line.is_none()) {
+            finding.start = start(tree, &finding.file, finding.name.as_deref());
+        }
+        for proposal in self.proposals.iter_mut().filter(|it| it.line.is_none()) {
+            if let Some((file, line)) = start(tree, &proposal.file, Some(proposal.edit.name())) {
+                (proposal.file, proposal.line) = (file, Some(line));
+            }
+        }
+        let proposed = self.proposals.iter().map(|it| (it.edit.clone(), true));
+        let rules = self.without_rules.iter().flat_map(|it| {
+            // With rules, a deploy would create a collection that a function must create itself.
+            let is_declared = self.settings["collections"].get(&it.collection).is_some();
+            let is_safe = is_declared && it.rules.is_some() && it.refused.is_empty();
+            it.edits().into_iter().map(move |edit| (edit, is_safe))
+        });
+        let used = self.findings.iter().filter(|it| it.task != Task::Unused);
+        let choices = used
+            .flat_map(|it| &it.edits)
+            .map(|edit| (edit.clone(), false));
+        for (edit, recommended) in proposed.chain(rules).chain(choices) {
+            if self.edits.iter().all(|offer| offer.edit != edit) {
+                self.edits.push(Offer { edit, recommended });
+            }
+        }
+    }
+}
+
+/// The handler of the function in the folder `path`, or the line with `name` in the JSON file `path`.
+fn start(tree: &Tree, path: &str, name: Option<&str>) -> Option<(String, usize)> {
+    let entries =
+        ["index.js", "index.mjs", "index.cjs", "index.ts", "app.js"].map(|it| child(path, it));
+    let Some(entry) = entries.into_iter().find(|entry| tree.has(entry)) else {
+        let (name, text) = (name?, tree.current(path).ok()??);
+        return Some((
+            path.to_owned(),
+            line_of(&text, text.find(&format!("\"{name}\""))?),
+        ));
+    };
+    let text = tree.read_lossy(&entry);
+    let forms = ["exports.main", "function main", "const main"];
+    let at = forms.iter().find_map(|form| text.find(form));
+    Some((entry, line_of(&text, at.unwrap_or(0))))
 }

@@ -5,6 +5,7 @@ use std::fs;
 use tempfile::TempDir;
 use yunbase_cli::failure::CliError;
 
+use crate::apply::plan_with;
 use crate::export::Export;
 use crate::install::Options;
 use crate::plan::plan;
@@ -32,19 +33,28 @@ impl Project {
     }
 
     pub(crate) fn run(&self, urls: &[&str], env: Option<&str>) -> Result<Report, CliError> {
+        self.run_with(urls, env, &[])
+    }
+
+    pub(crate) fn apply(&self, ids: &[String]) -> Result<Report, CliError> {
+        self.run_with(&[URL], None, ids)
+    }
+
+    fn run_with(
+        &self,
+        urls: &[&str],
+        env: Option<&str>,
+        ids: &[String],
+    ) -> Result<Report, CliError> {
         let options = Options {
             deploy_on_upload: false,
             phone_check: false,
             urls: urls.iter().map(|url| url.parse().unwrap()).collect(),
             env: env.map(str::to_owned),
         };
-        let (tree, report) = plan(
-            self.0.path(),
-            &options,
-            &Export::default(),
-            false,
-            Vec::new(),
-        )?;
+        let (tree, report) = plan_with(ids, &mut Export::default(), |export| {
+            plan(self.0.path(), &options, export, false, Vec::new())
+        })?;
         tree.commit()?;
         Ok(report)
     }

@@ -3,6 +3,8 @@
 use std::ops::Range;
 
 pub(crate) const BYTE_ORDER_MARK: char = '\u{feff}';
+/// The characters that enclose a string in JavaScript.
+pub(crate) const QUOTES: [char; 3] = ['\'', '"', '`'];
 
 /// Replaces ranges of `text` that do not overlap.
 pub(crate) fn splice(text: &str, mut edits: Vec<(Range<usize>, String)>) -> String {

@@ -72,7 +72,7 @@ pub(crate) fn stage(
             Err(reason) => findings.push(Finding::unreadable(path, &reason)),
         }
     }
-    let mut views = parse(&files, layout.root(), findings);
+    let mut views = parse(&files, layout, findings);
     let module = module_name(&views);
     for view in &mut views {
         convert_sources(view, &module, findings);
@@ -91,7 +91,7 @@ pub(crate) fn stage(
 
 fn parse<'a>(
     files: &'a [(String, String)],
-    root: &str,
+    layout: &Layout,
     findings: &mut Vec<Finding>,
 ) -> Vec<View<'a>> {
     let mut views = Vec::new();
@@ -127,7 +127,7 @@ fn parse<'a>(
                 .value("src")
                 .filter(|_| matches!(tag.name, "import" | "include"))?;
             let base = if src.starts_with('/') {
-                root
+                layout.app_root(view.path)
             } else {
                 tree::parent(view.path)
             };
@@ -230,7 +230,7 @@ fn declare(view: &mut View<'_>, module: &str, layout: &Layout) {
     if let Some(existing) = declared.and_then(|tag| tag.attribute("src")) {
         // The file may have moved since the last run.
         let base = match existing.value.starts_with('/') {
-            true => layout.root(),
+            true => layout.app_root(view.path),
             false => tree::parent(view.path),
         };
         if tree::resolve(base, existing.value) != Some(tree::child(root, VIEW_MODULE)) {

@@ -89,6 +89,12 @@ fn function_deploy(command: &Command, layout: &Layout) -> Option<String> {
 
 pub(super) fn advice(command: &Command, layout: &Layout, sites: &[Site]) -> Text {
     let verb = command.call.verb.as_str();
+    if verb == "login" && !command.call.options.is_empty() {
+        return text!(
+            "this command signs in to the vendor; remove it, because `yunbase` reads its key from YUNBASE_SECRET_ID and YUNBASE_SECRET_KEY",
+            "该命令登录的是云开发；请将其删除，`yunbase` 会从 YUNBASE_SECRET_ID 和 YUNBASE_SECRET_KEY 读取密钥"
+        );
+    }
     let counterpart = COUNTERPARTS
         .iter()
         .find(|(start, _)| verb.starts_with(start));

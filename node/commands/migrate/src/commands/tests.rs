@@ -84,7 +84,7 @@ fn scripts_and_workflows_are_reported_without_their_secrets_and_open_no_route() 
     ];
     assert_eq!(places(&report), expected);
     let text = json!(report).to_string();
-    assert!(!text.contains("s3cret"));
+    assert!(!text.contains("s3cret") && !text.contains("yunbase login"));
     assert!(
         text.contains("with `yunbase deploy --only shop`")
             && text.contains("replace it with `yunbase site deploy dist`"),

@@ -12,7 +12,7 @@ use crate::tree::{Tree, child, file_name, is_within, parent, resolve};
 use crate::{phone_check, project_file};
 
 /// Folders with these names hold copies of the sources.
-const OUTPUTS: [&str; 4] = ["dist", "build", "unpackage", "miniprogram_npm"];
+pub(super) const OUTPUTS: [&str; 4] = ["dist", "build", "unpackage", "miniprogram_npm"];
 
 fn outline(tree: &Tree, project: &str) -> Result<Outline, CliError> {
     let text = tree.current(&child(project, project_file::NAME))?;

@@ -3,7 +3,7 @@
 use serde_json::json;
 
 use super::*;
-use crate::testing::{Project, folder};
+use crate::testing::{Project, folder, places};
 
 const MAIN: &str = "exports.main = () => 1";
 
@@ -142,4 +142,83 @@ fn declared_collections_keep_their_indexes_and_stay_private() {
     let file: Value = serde_json::from_str(&project.read("yunbase.json")).unwrap();
     let index = json!({"name": "by_no", "keys": {"no": -1}, "unique": true});
     assert_eq!(file["collections"], json!({"orders": {"indexes": [index]}}));
+}
+
+/// A shop with a web admin, and with a second Mini Program that starts with `init`.
+fn with_staff(init: &str) -> Project {
+    let first = "wx.cloud.init({ env: 'shop-1a' }); wx.cloud.callFunction({ name: 'buy' })";
+    Project(folder(&[
+        (PROJECT_CONFIG, r#"{"miniprogramRoot": "buyer/"}"#),
+        (
+            "admin/a.js",
+            "import sdk from '@cloudbase/js-sdk'; sdk.init({ env: 'shop-1a' })",
+        ),
+        ("buyer/app.json", r#"{"pages": ["a"]}"#),
+        ("buyer/app.js", first),
+        ("buyer/names.js", "exports.stock = 'wrong'"),
+        ("dist/app.json", "{}"),
+        ("dist/app.js", first),
+        (
+            "cloudfunctions/buy/index.js",
+            "db.collection('stock').get()",
+        ),
+        ("cloudfunctions/ship/index.js", MAIN),
+        ("staff/app.json", r#"{"pages": ["p/a"]}"#),
+        ("staff/app.js", init),
+        ("staff/names.js", "exports.stock = 'stock'"),
+        (
+            "staff/p/a.js",
+            "db.collection(require('/names').stock).get(); cloud.callFunction({ name: 'ship' })",
+        ),
+        ("staff/p/a.wxml", "<image src=\"{{a}}\"/>"),
+    ]))
+}
+
+#[test]
+fn a_second_mini_program_of_the_same_environment_is_migrated_too() {
+    let project = with_staff("wx.cloud.init({ env: \"shop-1a\" })");
+    let report = project.migrate();
+    assert!(
+        project
+            .read("staff/app.js")
+            .starts_with("require('./wx-cloud.js').install(")
+    );
+    assert!(
+        project
+            .read("staff/p/a.wxml")
+            .contains("\"../wx-cloud.wxs\"")
+    );
+    assert!(project.has("staff/wx-cloud.js") && !project.has("dist/wx-cloud.js"));
+    assert!(
+        report.findings.is_empty() && report.to_string().contains("migrated too: staff."),
+        "{report}"
+    );
+    assert!(
+        report
+            .without_rules
+            .iter()
+            .map(|it| &*it.collection)
+            .eq(["stock"])
+    );
+    assert!(report.settings["policy"]["invoke.ship"].is_null());
+}
+
+#[test]
+fn any_other_mini_program_is_the_first_task_and_keeps_its_access() {
+    for init in ["wx.cloud.init({ env: 'blog-2b' })", "wx.cloud.init()"] {
+        let project = with_staff(init);
+        let report = project.migrate();
+        assert_eq!(project.read("staff/app.js"), init);
+        assert_eq!(places(&report), ["staff/app.js:1 app"]);
+        assert!(
+            report
+                .to_string()
+                .contains(" 1. This is another Mini Program")
+        );
+        assert_eq!(report.settings["aliases"], json!(["shop-1a"]));
+        assert_eq!(report.settings["collections"], json!({ "stock": {} }));
+        assert!(report.edits.is_empty() && report.settings["policy"]["invoke.ship"].is_null());
+        project.write("staff/yunbase.json", "{}");
+        assert!(project.migrate().findings.is_empty());
+    }
 }

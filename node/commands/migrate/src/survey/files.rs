@@ -70,7 +70,13 @@ impl Files {
             };
             Some(sources.finding(site, "files", message))
         });
-        let uploads: Vec<_> = uploads.map(|it| it.to(Task::EditProjectFile)).collect();
+        let uploads = uploads.map(|finding| {
+            let offer = |finding: Finding, mode: &str| finding.offer(&["files", "rules"], mode);
+            [PRIVATE, "READONLY"]
+                .into_iter()
+                .fold(finding.to(Task::EditProjectFile), offer)
+        });
+        let uploads = Vec::from_iter(uploads);
         Self {
             are_personal: !uploads.is_empty() && are_personal(tree, sources, survey),
             uploads,

@@ -18,7 +18,7 @@ use super::{Survey, notices};
 use crate::flow::FileId;
 use crate::layout::Kind;
 use crate::phone_check;
-use crate::report::{Finding, Step, Task};
+use crate::report::{Finding, Proposal, Step, Task};
 
 const WECHAT_USERS: &str = "auth.loginType == 'WECHAT'";
 /// The rule of the preset, spelled differently so that a later run can tell it from the owner's and the vendor's rules.
@@ -238,6 +238,16 @@ pub(super) fn choose(
             };
             if is_uncalled && !is_users_choice {
                 to_close.push(format!("\"{INVOKE_PREFIX}{name}\": false"));
+                survey
+                    .proposals
+                    .push(Proposal::close_function(name, folder));
+            }
+            if !signs.reads_source
+                && chosen
+                    .as_ref()
+                    .is_some_and(|(_, reason)| *reason == CALLED_BY_CALLBACK)
+            {
+                report(CALLED_BY_CALLBACK, Task::Check);
             }
             if signs.pays_out
                 && !signs.reads_openid
@@ -275,8 +285,8 @@ pub(super) fn choose(
     if !to_close.is_empty() {
         let lines = to_close.join(", ");
         let message = text!(
-            "Users can call some functions that no page seems to call. Unless the app needs them, close them in `policy`; other functions still reach them: {lines}",
-            "有些云函数似乎没有页面调用，但用户仍可调用。除非小程序需要，否则请在 `policy` 中关闭它们，其他云函数仍可调用：{lines}"
+            "Users can call some functions that no page seems to call. Unless the app needs them, close them with --apply, or replace their rules in `policy`; other functions still reach them: {lines}",
+            "有些云函数似乎没有页面调用，但用户仍可调用。除非小程序需要，否则请用 --apply 关闭它们，或替换 `policy` 中的规则，其他云函数仍可调用：{lines}"
         );
         survey.steps.push(Step {
             topic: "access",

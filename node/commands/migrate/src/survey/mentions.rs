@@ -8,6 +8,7 @@ use oxc_ast_visit::{Visit, walk};
 use oxc_semantic::ScopeFlags;
 use yunbase_cli::text;
 
+use super::functions::Imports;
 use super::notices::EventReads;
 use super::signs::Signs;
 use super::sources::{Reporter, Side};
@@ -17,15 +18,6 @@ use crate::layout::Kind;
 use crate::script::{self, range};
 use crate::web::is_wrapper;
 
-/// Prefixes of the variables that the runtime sets.
-const PLATFORM_VARIABLES: [&str; 6] = [
-    "NODE_",
-    "SCF_",
-    "TCB_",
-    "TENCENTCLOUD",
-    "WX_CONTEXT",
-    "WX_OPENID",
-];
 /// The longest name of a function or a collection.
 pub(super) const NAME_BYTES_MAX: usize = 64;
 
@@ -38,6 +30,9 @@ pub(super) struct Mentions {
     pub(super) event_reads: BTreeMap<FileId, EventReads>,
     /// The methods of `cloud.openapi` that each script calls, with their offsets.
     pub(super) openapi_calls: BTreeMap<FileId, Vec<(String, usize)>>,
+    pub(super) imports: BTreeMap<FileId, Imports>,
+    /// The environment variables that functions read by name, with their offsets.
+    pub(super) variables: Vec<(FileId, String, usize)>,
     pub(super) has_ai: bool,
     pub(super) has_models_sdk: bool,
 }
@@ -126,9 +121,8 @@ impl Reader<'_, '_> {
 
     fn note_variable(&mut self, object: &Expression<'_>, name: Option<&str>) {
         if self.side == Side::Function && object.is_specific_member_access("process", "env") {
-            self.survey
-                .variables
-                .extend(name.filter(|it| is_own_variable(it)).map(str::to_owned));
+            let read = name.map(|name| (self.file, name.to_owned(), range(object).start));
+            self.mentions.variables.extend(read);
         }
     }
 
@@ -138,13 +132,6 @@ impl Reader<'_, '_> {
         self.survey.uses_virtual_payment |= name == "requestVirtualPayment";
         self.survey.uses_openapi |= matches!(name, "openapi" | "getOpenData" | "CloudID");
     }
-}
-
-pub(super) fn is_own_variable(name: &str) -> bool {
-    !name.is_empty()
-        && !PLATFORM_VARIABLES
-            .iter()
-            .any(|start| name.starts_with(start))
 }
 
 /// The string literals among the members or the branches of `value`.
@@ -172,6 +159,11 @@ impl<'a> Visit<'a> for Reader<'_, '_> {
         if self.side == Side::Function {
             unsupported::in_function(node, &mut self.report);
             self.signs.note(node);
+            self.mentions
+                .imports
+                .entry(self.file)
+                .or_default()
+                .note(node);
             self.mentions
                 .event_reads
                 .entry(self.file)

@@ -45,11 +45,38 @@ pub(super) struct EventReads {
     parameter: Option<String>,
     /// Each with its offset.
     members: Vec<(String, usize)>,
+    /// The names that a condition depends on: those compared without an alternative, as `a == 1 || b == 1` has one.
+    required: BTreeSet<String>,
+    /// Where the enclosing `||` and `&&` end.
+    or_end: usize,
+    and_end: usize,
 }
 
 impl EventReads {
     pub(super) fn note(&mut self, node: AstKind<'_>) {
         match node {
+            AstKind::LogicalExpression(it) => {
+                let end = if it.operator.is_and() {
+                    &mut self.and_end
+                } else {
+                    &mut self.or_end
+                };
+                *end = range(it).end.max(*end);
+            }
+            AstKind::BinaryExpression(it) if it.operator.is_equality() => {
+                let is_negated = it.operator.as_str().starts_with('!');
+                let end = if is_negated {
+                    self.and_end
+                } else {
+                    self.or_end
+                };
+                if range(it).start >= end {
+                    let names = [&it.left, &it.right]
+                        .into_iter()
+                        .filter_map(script::last_name);
+                    self.required.extend(names.map(str::to_owned));
+                }
+            }
             AstKind::AssignmentExpression(it) if it.left.get_identifier_name() == Some("main") => {
                 self.note_main(&it.right);
             }
@@ -139,8 +166,8 @@ pub(super) fn callbacks<'s>(
             .complete(site.argument(0).member("functionName").strings());
         if !names.is_complete() {
             let message = text!(
-                "the name of the payment callback is computed; add \"invoke.NAME\": false to `policy`, or users can call it with a forged notice",
-                "支付回调函数的名称在运行时才确定；请在 `policy` 中添加 \"invoke.NAME\": false，否则用户可以用伪造的通知调用它"
+                "the name of the payment callback is computed; set `invoke.NAME` in `policy` to false, or users can call it with a forged notice",
+                "支付回调函数的名称在运行时才确定；请把 `policy` 中的 `invoke.NAME` 设为 false，否则用户可以用伪造的通知调用它"
             );
             findings.push(
                 sources
@@ -156,7 +183,12 @@ pub(super) fn callbacks<'s>(
                     "the project has no function of this name, so its payment notices cannot be delivered; add its folder to `cloudfunctionRoot`, and run this command again",
                     "项目中没有该云函数，发给它的支付通知无法送达；请把它的目录放入 `cloudfunctionRoot`，然后重新运行本命令"
                 );
-                findings.push(sources.finding(site, "function", message).about(name));
+                findings.push(
+                    sources
+                        .finding(site, "function", message)
+                        .about(name)
+                        .about_money(),
+                );
             }
         }
     }
@@ -193,7 +225,13 @@ pub(super) fn report_members(
     for (file, name, offset) in reads {
         let letters = name.replace('_', "");
         let member = match MEMBERS.iter().find(|it| it.eq_ignore_ascii_case(&letters)) {
-            Some(&"resultCode") if is_for_refunds => "refundStatus",
+            Some(&"resultCode") if is_for_refunds => {
+                let is_required = sources.mentions.event_reads[&file].required.contains(name);
+                if names.contains("refundStatus") && !is_required {
+                    continue;
+                }
+                "refundStatus"
+            }
             // Code that reads both spellings works.
             Some(member) if !names.contains(member) => member,
             _ => continue,
@@ -246,6 +284,23 @@ mod tests {
         let working =
             "exports.main = (e) => [e.outTradeNo || e.out_trade_no, row.total_fee, e.resultCode]";
         assert_eq!(advice("unifiedOrder", working), [""; 0]);
+    }
+
+    #[test]
+    fn a_result_code_is_harmless_as_an_alternative_to_the_status() {
+        for (condition, count) in [
+            (
+                "status === 'SUCCESS' || event.resultCode === 'SUCCESS' || event.result_code === 'SUCCESS'",
+                0,
+            ),
+            ("status !== 'SUCCESS' && event.resultCode !== 'SUCCESS'", 0),
+            ("(status || event.resultCode) === 'SUCCESS'", 0),
+            ("status === 'SUCCESS' && event.resultCode === 'SUCCESS'", 1),
+            ("status !== 'SUCCESS' || event.resultCode !== 'SUCCESS'", 1),
+        ] {
+            let code = format!("const status = event.refundStatus; if ({condition}) done()");
+            assert_eq!(advice("refund", &code).len(), count, "{condition}");
+        }
     }
 
     #[test]

@@ -24,8 +24,19 @@ pub(super) fn unused_files(
     sources: &Sources<'_>,
     resolver: &Resolver<'_>,
 ) -> BTreeSet<String> {
+    let roots = sources.layout.app_roots();
+    roots
+        .flat_map(|root| unused_in(tree, sources, resolver, root))
+        .collect()
+}
+
+fn unused_in(
+    tree: &Tree,
+    sources: &Sources<'_>,
+    resolver: &Resolver<'_>,
+    root: &str,
+) -> BTreeSet<String> {
     let (layout, flow) = (sources.layout, &sources.flow);
-    let root = layout.root();
     let manifest = tree.json(&child(root, "app.json")).unwrap_or_default();
     if layout.kind != Kind::MiniProgram || pages(&manifest, root).is_empty() {
         return BTreeSet::new();
@@ -80,6 +91,7 @@ pub(super) fn unused_files(
             && extension(path) != "wxs"
             && !reached.contains(stem)
             && layout.is_application(path)
+            && layout.app_root(path) == root
             && !is_library(path)
     };
     tree.files().filter(is_unused).map(str::to_owned).collect()

@@ -178,6 +178,7 @@ fn a_file_that_does_not_parse_is_reported_at_its_line() {
     ])
     .migrate();
     let expected = ["a.json:2 syntax", "cloudfunctions/f/index.js:2 syntax"];
+    assert_eq!(report.findings[1].task, crate::report::Task::EditCode);
     assert_eq!(places(&report), expected);
 }
 

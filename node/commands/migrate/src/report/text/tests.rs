@@ -14,7 +14,7 @@ fn section<'t>(text: &'t str, heading: &str) -> Vec<&'t str> {
 }
 
 #[test]
-fn the_text_is_grouped_by_task_and_has_each_sentence_once() {
+fn the_tasks_are_numbered_by_urgency_and_have_each_sentence_once() {
     let rich_text = "<rich-text nodes=\"{{a}}\"/>\n".repeat(10);
     let views: Vec<String> = (0..5).map(|n| format!("v{n}.wxml")).collect();
     let mut files = vec![
@@ -39,34 +39,32 @@ fn the_text_is_grouped_by_task_and_has_each_sentence_once() {
     let text = report.to_string();
     let headings = text.lines().filter_map(|line| line.strip_suffix(':'));
     let expected = [
-        "Changed",
-        "Collections",
-        "Access set in yunbase.json",
-        "Do this first",
-        "Edit the code",
-        "Edit yunbase.json",
-        "Configure the cluster",
-        "Not copied from the old environment",
-        "Check if you use it",
-        "Then",
+        "Money and access",
+        "To write",
+        "Code and settings",
+        "Not copied",
+        "Check",
+        "Set up",
+        "Done",
     ];
-    assert_eq!(headings.take(expected.len()).collect::<Vec<_>>(), expected);
-    assert_eq!(
-        section(&text, "Changed")[1..],
-        ["update app.js", "update 5 WXML files"]
+    assert_eq!(headings.clone().count(), expected.len(), "{text}");
+    assert!(
+        headings
+            .zip(expected)
+            .all(|(found, start)| found.starts_with(start)),
+        "{text}"
     );
-    let code = section(&text, "Edit the code");
-    assert_eq!([code[1], code[3]], ["lost: a.js:3", "a.js:2"]);
-    assert_eq!(
-        section(&text, "Edit yunbase.json")[2],
-        r#""goods": {"rules": "ADMINWRITE"}"#
+    let numbers = text
+        .lines()
+        .filter_map(|line| line.trim().split_once(". ")?.0.parse::<u8>().ok());
+    assert!(numbers.eq(1..=11), "{text}");
+    assert!(
+        section(&text, "Money and access")[1].starts_with("goods: a.js:1 → \"ADMINWRITE\" [goods-")
     );
-    assert!(section(&text, "Configure the cluster")[1].contains("JWT_SECRET"));
+    let code = section(&text, "Code and settings");
+    assert_eq!([code[2], code[4]], ["lost: a.js:3", "a.js:2"]);
     assert!(text.contains("secrets with `yunbase fn config FUNCTION --secret NAME`"));
-    assert_eq!(
-        section(&text, "Not copied from the old environment")[4],
-        "* collection c4: failed"
-    );
+    assert!(section(&text, "Not copied from the old environment")[1].ends_with("collection c4"));
     assert_eq!(
         section(&text, "Check if you use it")[1..],
         ["a.wxml:1, 2, 3 and 7 more"]
@@ -75,9 +73,9 @@ fn the_text_is_grouped_by_task_and_has_each_sentence_once() {
     let chinese = report.text(Language::Chinese).to_string();
     assert_eq!(chinese.lines().count(), text.lines().count());
     for part in [
-        "\n\n修改代码：\n  * 项目中没有该云函数；",
+        "\n   3. 项目中没有该云函数；",
         "lost：a.js:3",
-        "更新 5 个 WXML 文件",
+        "改动文件 9 个",
         "wx.cloud.init 没有指定环境（app.js:",
         "a.wxml:1、2、3，另有 7 项",
     ] {
@@ -86,6 +84,43 @@ fn the_text_is_grouped_by_task_and_has_each_sentence_once() {
     for code in text.split('`').skip(1).step_by(2) {
         assert!(chinese.contains(code), "{code} in {chinese}");
     }
+}
+
+#[test]
+fn money_comes_first_and_finished_work_is_a_count() {
+    let calls: String = (0..46)
+        .map(|n| format!("wx.cloud.callFunction({{ name: 'f{n}' }});"))
+        .collect();
+    let paths: Vec<String> = (0..45)
+        .map(|n| format!("cloudfunctions/f{n}/index.js"))
+        .collect();
+    let mut files = vec![
+        (
+            "app.js",
+            "wx.cloud.init({ env: 'old' }); db.collection('goods').get()",
+        ),
+        ("a.js", &calls),
+        (
+            "cloudfunctions/f45/index.js",
+            "\nexports.main = (event) => cloud.cloudPay.refund(event)",
+        ),
+    ];
+    files.extend(
+        paths
+            .iter()
+            .map(|path| (&**path, "cloud.getWXContext().OPENID")),
+    );
+    let text = Project::with(&files).migrate().to_string();
+    let lines: Vec<&str> = text.lines().map(str::trim).collect();
+    assert!(
+        lines[3].starts_with("1. Users can call this function, which refunds"),
+        "{text}"
+    );
+    assert_eq!(lines[4], "f45: cloudfunctions/f45/index.js:2");
+    assert!(
+        lines.len() < 30 && text.contains("Invoke rules: 45."),
+        "{text}"
+    );
 }
 
 #[test]
@@ -108,7 +143,7 @@ fn findings_in_files_that_no_page_reaches_are_only_counted() {
     assert!(report.without_rules.is_empty());
     let text = report.to_string();
     assert_eq!(
-        section(&text, "Edit the code")[1],
+        section(&text, "Code and settings")[1],
         "c/index.js:1, sub/b.js:1, util.js:1"
     );
     assert_eq!(section(&text, "Check if you use it")[1..], ["unused.wxml"]);

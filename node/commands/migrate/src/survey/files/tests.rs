@@ -53,7 +53,13 @@ fn uploads_are_reported_until_files_have_rules() {
 fn files_become_private_only_if_nothing_shares_them() {
     let project = site("");
     assert_eq!(outcome(&project), ("PRIVATE".into(), vec![]));
-    assert!(project.migrate().to_string().contains("only its uploader"));
+    assert!(
+        project
+            .migrate()
+            .access
+            .iter()
+            .any(|it| it.reason.contains("only its uploader"))
+    );
     project.write("yunbase.json", r#"{"preset": "production"}"#);
     assert_eq!(outcome(&project), (Value::Null, vec![3]));
     for sharing in [

@@ -42,10 +42,16 @@ fn callbacks_that_no_page_calls_are_closed_and_the_report_says_so() {
         policy,
         json!({ "invoke.paid": false, "invoke.refunded": false })
     );
-    let text = report.to_string();
     assert!(
-        text.contains("receive payment notices") && text.contains(r#""invoke.paid": false"#),
-        "{text}"
+        json!(report.access)
+            .to_string()
+            .contains("receive payment notices")
+    );
+    assert!(
+        report
+            .to_string()
+            .contains("Closed to users: paid, refunded"),
+        "{report}"
     );
 }
 
@@ -65,7 +71,7 @@ fn a_callback_that_must_stay_open_is_reported_unless_it_checks_its_source() {
     ]);
     assert_eq!(policy, json!({ "invoke.paid": true }));
     assert_eq!(places(&report), ["cloudfunctions/paid:0 access"]);
-    assert!(!report.to_string().contains("\"invoke.paid\": false"));
+    assert!(!report.to_string().contains("Closed to users"));
 
     let computed = ORDER.replace("'paid'", "process.env.CALLBACK");
     assert_eq!(
@@ -232,7 +238,11 @@ const WITH_SETUP: [(&str, &str); 3] = [
 fn a_function_that_no_page_calls_is_closed_and_a_later_call_is_reported() {
     let (policy, report) = migrate(&WITH_SETUP);
     assert_eq!(policy, json!({ "invoke.setup": false }));
-    assert!(report.to_string().contains("No page calls these functions"));
+    assert!(
+        json!(report.access)
+            .to_string()
+            .contains("No page calls these functions")
+    );
 
     let project = Project::with(&[&[INIT][..], &WITH_SETUP].concat());
     project.migrate();
@@ -259,7 +269,7 @@ fn it_is_only_named_if_a_call_may_be_hidden() {
         assert!(
             report
                 .to_string()
-                .contains("reach them: \"invoke.setup\": false\n"),
+                .contains("setup: cloudfunctions/setup/index.js:1 → false"),
             "{report}"
         );
     }

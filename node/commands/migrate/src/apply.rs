@@ -1,0 +1,112 @@
+//! `--apply`: makes the edits of `yunbase.json` that the owner has chosen from the report, all of them or none.
+
+use serde_json::Value;
+use yunbase_cli::exit::Exit;
+use yunbase_cli::failure::CliError;
+use yunbase_cli::language::{Language, Text};
+use yunbase_cli::text;
+
+use crate::export::Export;
+use crate::project_file;
+use crate::report::{Edit, Report};
+use crate::tree::Tree;
+
+/// The length of the longest path of an edit, `collections.NAME.rules`.
+const PATH_MAX: usize = 3;
+
+/// Runs `plan`, and again with the edits that `ids` name, so that the report shows only what is left.
+pub(crate) fn plan_with(
+    ids: &[String],
+    export: &mut Export,
+    plan: impl Fn(&Export) -> Result<(Tree, Report), CliError>,
+) -> Result<(Tree, Report), CliError> {
+    let (tree, report) = plan(export)?;
+    let edits = choose(ids, &report)?;
+    if edits.is_empty() {
+        return Ok((tree, report));
+    }
+    let mut text = tree.current(&report.project_file)?.unwrap_or_default();
+    for edit in &edits {
+        let path: Vec<&str> = edit.path.iter().map(String::as_str).collect();
+        text = project_file::set(&text, &path, Some(&edit.value())).ok_or_else(|| {
+            let (file, member) = (tree.display(&report.project_file), path.join("."));
+            refusal(
+                Exit::Failed,
+                &text!(
+                    "cannot set `{member}` in {file}: something that contains it is not an object",
+                    "无法设置 {file} 中的 `{member}`：它的某个上级成员不是对象"
+                ),
+            )
+        })?;
+    }
+    export.project_file = Some(text);
+    let (tree, mut report) = plan(export)?;
+    report.applied = edits;
+    Ok((tree, report))
+}
+
+fn refusal(exit: Exit, message: &Text) -> CliError {
+    CliError::new(exit, message.get(Language::current()).to_owned())
+}
+
+/// The edits that `ids` name, without those that the file already has.
+fn choose(ids: &[String], report: &Report) -> Result<Vec<Edit>, CliError> {
+    let mut chosen: Vec<Edit> = Vec::new();
+    // PowerShell can pass a list with spaces in place of its commas.
+    for id in ids.iter().flat_map(|id| id.split_whitespace()) {
+        let id = id.trim_matches(['[', ']']);
+        let mut offered = report.edits.iter().map(|offer| &offer.edit);
+        let Some(edit) = offered.find(|edit| edit.id() == id) else {
+            if is_applied(id, &[], &report.settings) {
+                continue;
+            }
+            return Err(unknown(id));
+        };
+        match chosen.iter().find(|other| other.path == edit.path) {
+            None => chosen.push(edit.clone()),
+            Some(other) if other == edit => {}
+            Some(other) => {
+                let other = other.id();
+                return Err(refusal(
+                    Exit::Usage,
+                    &text!(
+                        "--apply: `{other}` and `{id}` set the same member; choose one",
+                        "--apply：`{other}` 和 `{id}` 设置的是同一项；请只选一个"
+                    ),
+                ));
+            }
+        }
+    }
+    Ok(chosen)
+}
+
+fn unknown(id: &str) -> CliError {
+    match id.rsplit_once('-') {
+        Some((_, hash)) if hash.len() == 6 => refusal(
+            Exit::Conflict,
+            &text!(
+                "--apply: the report does not offer `{id}`, so nothing was written; the code or yunbase.json may have changed. Run the command without --apply, and choose again",
+                "--apply：报告中没有 `{id}`，因此没有写入任何内容；代码或 yunbase.json 可能已有改动。请去掉 --apply 运行本命令，然后重新选择"
+            ),
+        ),
+        _ => refusal(
+            Exit::Usage,
+            &text!(
+                "--apply: `{id}` is not an id; give those that the report shows in brackets, because the numbers of tasks change between runs",
+                "--apply：`{id}` 不是 ID；任务的序号每次运行都可能变化，请使用报告中方括号内的 ID"
+            ),
+        ),
+    }
+}
+
+/// Whether `value`, which is at `path` in the project file, contains the result of the edit `id`.
+fn is_applied(id: &str, path: &[&str], value: &Value) -> bool {
+    let members = value.as_object().filter(|_| path.len() < PATH_MAX);
+    members.into_iter().flatten().any(|(name, value)| {
+        let path = [path, &[name.as_str()]].concat();
+        Edit::new(&path, value).id() == id || is_applied(id, &path, value)
+    })
+}
+
+#[cfg(test)]
+mod tests;

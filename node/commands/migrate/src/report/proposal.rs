@@ -1,0 +1,113 @@
+//! The edits of `yunbase.json` that the report offers, and the ids by which `--apply` chooses them.
+
+use serde::ser::{Serialize, SerializeStruct, Serializer};
+use serde_json::Value;
+use yunbase_base::policy::INVOKE_PREFIX;
+use yunbase_cli::language::Text;
+
+use crate::project_file;
+use crate::survey::CLOSED;
+
+const UNCALLED: Text = Text::fixed(
+    "users can call these functions, but no page seems to; close them unless the app needs them. Other functions still reach them",
+    "用户可以调用这些云函数，但似乎没有页面调用它们；除非小程序需要，否则请将其关闭。其他云函数仍可调用",
+);
+const UNUSED: Text = Text::fixed(
+    "users can add documents to these collections, but no page seems to use them; close them unless the app needs them",
+    "用户可以向这些集合添加文档，但似乎没有页面使用它们；除非小程序需要，否则请将其关闭",
+);
+
+/// A value for one member of the project file.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Edit {
+    pub(crate) path: Vec<String>,
+    /// The value as JSON text.
+    pub(super) json: String,
+}
+
+impl Edit {
+    pub(crate) fn new(path: &[&str], value: &Value) -> Self {
+        Self {
+            path: path.iter().map(|&name| name.to_owned()).collect(),
+            json: value.to_string(),
+        }
+    }
+
+    pub(crate) fn value(&self) -> Value {
+        serde_json::from_str(&self.json).unwrap_or_default()
+    }
+
+    /// The function, collection or setting that it is about.
+    pub(crate) fn name(&self) -> &str {
+        match &self.path[..] {
+            [section, _] if section == "files" => section,
+            [_, name, ..] => name.strip_prefix(INVOKE_PREFIX).unwrap_or(name),
+            _ => "",
+        }
+    }
+
+    /// The name and a hash of the whole edit. Unlike a position in the list, it cannot come to mean another edit.
+    pub(crate) fn id(&self) -> String {
+        let content = format!("{}\n{}", self.path.join("\n"), self.json);
+        // FNV-1a, which is the same in every build.
+        let hash = content.bytes().fold(0x811c_9dc5_u32, |hash, byte| {
+            (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193)
+        });
+        let name = self
+            .name()
+            .replace(|c: char| !c.is_ascii_alphanumeric(), "_");
+        format!("{name}-{:06x}", (hash >> 24) ^ (hash & 0xff_ffff))
+    }
+}
+
+impl Serialize for Edit {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let mut edit = serializer.serialize_struct("Edit", 3)?;
+        edit.serialize_field("id", &self.id())?;
+        edit.serialize_field("path", &self.path)?;
+        edit.serialize_field("value", &self.value())?;
+        edit.end()
+    }
+}
+
+/// An edit that `--apply` accepts.
+#[derive(Debug, serde::Serialize)]
+pub(crate) struct Offer {
+    #[serde(flatten)]
+    pub(crate) edit: Edit,
+    /// False if the owner must decide something first.
+    pub(crate) recommended: bool,
+}
+
+/// The advice to close something that seems to be unused.
+#[derive(Debug)]
+pub(crate) struct Proposal {
+    pub(crate) edit: Edit,
+    pub(super) reason: Text,
+    pub(super) file: String,
+    pub(super) line: Option<usize>,
+}
+
+impl Proposal {
+    pub(crate) fn close_function(name: &str, folder: &str) -> Self {
+        Self {
+            edit: Edit::new(
+                &["policy", &format!("{INVOKE_PREFIX}{name}")],
+                &false.into(),
+            ),
+            reason: UNCALLED,
+            file: folder.to_owned(),
+            line: None,
+        }
+    }
+
+    pub(crate) fn close_collection(name: &str, place: Option<(String, usize)>) -> Self {
+        let (file, line) = place.unzip();
+        Self {
+            edit: Edit::new(&["collections", name, "rules"], &CLOSED.into()),
+            reason: UNUSED,
+            file: file.unwrap_or_else(|| project_file::NAME.to_owned()),
+            line,
+        }
+    }
+}

@@ -1,0 +1,292 @@
+//! Turns the findings, proposals and steps of a report into tasks in order of urgency, with each sentence once.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use yunbase_cli::language::{Language, Text};
+
+use super::text::{LISTED_MAX, listed};
+use super::{Edit, Finding, Report, Task, WithoutRules};
+
+const UNUSED: Text = Text::fixed(
+    "no page of app.json reaches these files; `-o json` lists their findings",
+    "app.json 中的页面都用不到这些文件；`-o json` 会列出其中发现的问题",
+);
+
+/// The most urgent comes first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Rank {
+    OtherApp,
+    Money,
+    OpenFunction,
+    OpenCollection,
+    Rules,
+    Access,
+    AccessCheck,
+    Environment,
+    Edit,
+    Copy,
+    Check,
+    PaymentSetup,
+    Setup,
+    Publish,
+}
+
+impl Rank {
+    pub(super) fn heading(self) -> Text {
+        match self {
+            Self::OtherApp => Text::fixed("Not migrated", "尚未迁移"),
+            Self::Money
+            | Self::OpenFunction
+            | Self::OpenCollection
+            | Self::Rules
+            | Self::Access
+            | Self::AccessCheck => Text::fixed("Money and access", "资金和权限"),
+            Self::Environment | Self::Edit => Text::fixed("Code and settings", "代码和配置"),
+            Self::Copy => Text::fixed("Not copied from the old environment", "未从旧环境复制"),
+            Self::Check => Text::fixed("Check if you use it", "如有使用请检查"),
+            Self::PaymentSetup | Self::Setup | Self::Publish => Text::fixed(
+                "Set up and deploy (listed on every run; skip what you have done)",
+                "配置和部署（每次运行都会列出，已完成的请跳过）",
+            ),
+        }
+    }
+
+    fn of(finding: &Finding) -> Self {
+        let is_money = finding.is_about_money
+            || matches!(finding.kind, "access" | "merchant" | "payment" | "shipping");
+        let is_access = matches!(
+            finding.kind,
+            "collection" | "files" | "invoke" | "key" | "query" | "rules" | "sign-in"
+        );
+        match finding.task {
+            _ if finding.kind == "app" => Self::OtherApp,
+            Task::Copy if !is_money && !is_access => Self::Copy,
+            Task::Configure if finding.kind != "key" => Self::Setup,
+            Task::Check if is_money || is_access => Self::AccessCheck,
+            Task::Check => Self::Check,
+            _ if is_money => Self::Money,
+            _ if is_access => Self::Access,
+            _ => Self::Edit,
+        }
+    }
+}
+
+/// One numbered task.
+pub(super) struct Item {
+    pub(super) rank: Rank,
+    pub(super) sentence: String,
+    /// Its names, places and edits.
+    pub(super) details: Vec<String>,
+}
+
+/// The order is the same in both languages.
+pub(super) fn of(report: &Report, language: Language) -> Vec<Item> {
+    let mut list = List {
+        language,
+        items: Vec::new(),
+    };
+    list.add_steps(report);
+    list.add_proposals(report);
+    list.add_rules(&report.without_rules);
+    list.add_findings(&report.findings);
+    list.add_domains(report);
+    list.items.sort_by_key(|item| item.rank);
+    list.items
+}
+
+struct List {
+    language: Language,
+    items: Vec<Item>,
+}
+
+impl List {
+    /// Adds a task, or more details to the one that has this message.
+    fn add(&mut self, rank: Rank, message: &str, details: Vec<String>) {
+        let sentence = self.sentence(message);
+        let mut items = self.items.iter_mut();
+        match items.find(|item| item.rank == rank && item.sentence == sentence) {
+            Some(item) => item.details.extend(details),
+            None => self.items.push(Item {
+                rank,
+                sentence,
+                details,
+            }),
+        }
+    }
+
+    fn add_steps(&mut self, report: &Report) {
+        for step in &report.configure {
+            let rank = match step.topic {
+                // The proposals say the same.
+                "access" => continue,
+                "environment" => Rank::Environment,
+                "payment" | "refunds" | "shipping" => Rank::PaymentSetup,
+                "apps" | "npm" | "build" | "deploy" | "phoneCheck" | "site" | "web" => {
+                    Rank::Publish
+                }
+                _ => Rank::Setup,
+            };
+            self.add(rank, step.message.get(self.language), Vec::new());
+        }
+    }
+
+    fn add_proposals(&mut self, report: &Report) {
+        for proposal in &report.proposals {
+            let rank = match &*proposal.edit.path[0] {
+                "policy" => Rank::OpenFunction,
+                _ => Rank::OpenCollection,
+            };
+            let places = self.places([(&*proposal.file, proposal.line)], 1);
+            let detail = self.detail(Some(proposal.edit.name()), &places, [&proposal.edit]);
+            self.add(rank, proposal.reason.get(self.language), vec![detail]);
+        }
+    }
+
+    fn add_rules(&mut self, collections: &[WithoutRules]) {
+        let language = self.language;
+        for collection in collections {
+            let places = self.places([(&*collection.file, Some(collection.line))], 1);
+            let mut details =
+                vec![self.detail(Some(&collection.collection), &places, &collection.edits())];
+            let mut reasons: BTreeMap<&Text, Vec<_>> = BTreeMap::new();
+            for query in &collection.refused {
+                reasons
+                    .entry(&query.reason)
+                    .or_default()
+                    .push((&*query.file, Some(query.line)));
+            }
+            for (reason, queries) in reasons {
+                let (places, colon) = (self.places(queries, usize::MAX), language.pick(": ", "："));
+                details.push(format!("  {places}{colon}{}", reason.get(language)));
+            }
+            let start = language.pick(
+                "Set the rules of these collections. ",
+                "请为这些集合设置安全规则。",
+            );
+            let message = format!("{start}{}", self.sentence(collection.reason.get(language)));
+            self.add(Rank::Rules, &message, details);
+        }
+    }
+
+    /// Every name has a line, since each needs an edit of its own.
+    fn add_findings(&mut self, findings: &[Finding]) {
+        let language = self.language;
+        let mut groups: BTreeMap<_, Vec<&Finding>> = BTreeMap::new();
+        let mut unused = BTreeSet::new();
+        for finding in findings {
+            match finding.task {
+                // A step has them all.
+                Task::NameEnvironment => {}
+                Task::Unused => drop(unused.insert(&finding.file)),
+                _ => {
+                    let advice = finding.advice(Language::English);
+                    let key = (Rank::of(finding), finding.kind, advice, &finding.name);
+                    groups.entry(key).or_default().push(finding);
+                }
+            }
+        }
+        for ((rank, kind, _, name), group) in groups {
+            // Each of these needs the owner's attention.
+            let most = match kind {
+                "app" | "manager" | "model" | "package" | "pull" | "query" | "web" => usize::MAX,
+                _ if matches!(rank, Rank::Money | Rank::Copy) => usize::MAX,
+                _ => LISTED_MAX,
+            };
+            let places = self.places(group.iter().map(|it| it.place(language)), most);
+            let detail = self.detail(name.as_deref(), &places, &group[0].edits);
+            self.add(rank, group[0].advice(language), vec![detail]);
+        }
+        if !unused.is_empty() {
+            let files = listed(&Vec::from_iter(unused), LISTED_MAX, language);
+            self.add(Rank::Check, UNUSED.get(language), vec![files]);
+        }
+    }
+
+    fn add_domains(&mut self, report: &Report) {
+        let domains = &report.domains;
+        if !domains.request.is_empty() {
+            let message = self.language.pick(
+                "register these domains at WeChat (开发管理 > 开发设置 > 服务器域名)",
+                "在微信公众平台登记以下域名（开发管理 > 开发设置 > 服务器域名）",
+            );
+            let lists = vec![
+                format!(
+                    "request, uploadFile, downloadFile  {}",
+                    domains.request.join(";")
+                ),
+                format!("socket  {}", domains.socket.join(";")),
+            ];
+            self.add(Rank::Publish, message, lists);
+        }
+        if !domains.unregistrable.is_empty() {
+            let message = self.language.pick(
+                "WeChat accepts only HTTPS domains. To use these URLs, turn on 不校验合法域名 in the developer tools (详情 > 本地设置)",
+                "微信只接受 HTTPS 域名。要使用以下地址，请在开发者工具中勾选“不校验合法域名”（详情 > 本地设置）",
+            );
+            self.add(Rank::Publish, message, domains.unregistrable.clone());
+        }
+    }
+
+    /// `NAME: PLACES → VALUE [ID]`. It shows no whole member, because a pasted one could repeat a member of the file.
+    fn detail<'e>(
+        &self,
+        name: Option<&str>,
+        places: &str,
+        edits: impl IntoIterator<Item = &'e Edit>,
+    ) -> String {
+        let mut line = match name {
+            Some(name) => format!("{name}{}{places}", self.language.pick(": ", "：")),
+            None => places.to_owned(),
+        };
+        for (position, edit) in edits.into_iter().enumerate() {
+            let joint = if position == 0 {
+                "→"
+            } else {
+                self.language.pick("or", "或")
+            };
+            line += &format!(" {joint} {} [{}]", edit.json, edit.id());
+            line += match edit.json.trim_matches('"') {
+                "true" => self.language.pick(" (open to anybody)", "（对任何人开放）"),
+                "READONLY" | "ADMINWRITE" => self
+                    .language
+                    .pick(" (every user reads all)", "（所有用户可读全部内容）"),
+                _ => "",
+            };
+        }
+        line
+    }
+
+    /// Further lines of one file have only their number.
+    fn places<'p>(
+        &self,
+        places: impl IntoIterator<Item = (&'p str, Option<usize>)>,
+        most: usize,
+    ) -> String {
+        let mut last = None;
+        let places =
+            places.into_iter().map(
+                |(file, line)| match (last.replace(file) == Some(file), line) {
+                    (true, Some(line)) => line.to_string(),
+                    (false, Some(line)) => format!("{file}:{line}"),
+                    (_, None) => file.to_owned(),
+                },
+            );
+        listed(&Vec::from_iter(places), most, self.language)
+    }
+
+    /// A name from code keeps its case.
+    fn sentence(&self, message: &str) -> String {
+        if message.ends_with(['.', '。']) {
+            return message.to_owned();
+        }
+        if self.language == Language::Chinese {
+            return format!("{message}。");
+        }
+        let mut text = format!("{message}.");
+        let first = message.split(' ').next().unwrap_or_default();
+        if first.bytes().all(|byte| byte.is_ascii_lowercase()) {
+            text[..first.len().min(1)].make_ascii_uppercase();
+        }
+        text
+    }
+}
