@@ -7,6 +7,7 @@ mod collections;
 mod declared;
 mod environments;
 mod files;
+mod filters;
 mod functions;
 mod invoke_rules;
 mod mentions;
@@ -16,10 +17,13 @@ mod permissions;
 mod queries;
 mod reach;
 mod replacements;
+mod requests;
 mod signs;
 mod sources;
+mod suggestions;
 mod unsupported;
 mod uses;
+mod verdicts;
 mod web;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -31,7 +35,7 @@ use yunbase_cli::text;
 use crate::export::Export;
 use crate::install::{CLIENT, Options};
 use crate::layout::{Kind, Layout};
-use crate::report::{Access, Finding, Step, Task, WithoutRules};
+use crate::report::{Access, Finding, Proposal, Step, Task, WithoutRules};
 use crate::tree::{Tree, child, extension, parent};
 use crate::web::Web;
 use invoke_rules::Callers;
@@ -64,6 +68,8 @@ pub(crate) struct Survey {
     pub(crate) files: files::Files,
     /// What web apps and orders need.
     pub(crate) steps: Vec<Step>,
+    /// Settings that the owner may choose.
+    pub(crate) proposals: Vec<Proposal>,
     pub(crate) uses_openapi: bool,
     pub(crate) uses_payment: bool,
     pub(crate) uses_virtual_payment: bool,
@@ -98,6 +104,7 @@ pub(crate) fn run(
     let knows_pages = collections::find(&sources, &mut survey, findings);
     survey.take_declared_rules(tree, layout, project_file, findings);
     collections::close(&sources, knows_pages, &web_names, project_file, &mut survey);
+    suggestions::report(&survey, project_file, findings);
     let settings = declared::functions(layout);
     let callers = Callers {
         settings: &settings,
@@ -119,7 +126,7 @@ pub(crate) fn run(
         &mut survey,
         findings,
     );
-    functions::find(&sources, &settings, &mut survey, findings);
+    functions::find(tree, &sources, &settings, &mut survey, findings);
     survey.files = files::Files::find(tree, &sources, &survey);
     orders::report(&sources, &mut survey, findings);
     permissions::report(tree, &sources, findings);
@@ -237,7 +244,7 @@ impl Survey {
     pub(crate) fn without_rules(&self, project_file: &Value) -> Vec<WithoutRules> {
         let uses = self.uses.iter();
         let uses = uses.filter(|(name, _)| project_file["collections"][name]["rules"].is_null());
-        uses.filter_map(|(name, uses)| uses.suggestion(name, self.seeded.contains(name)))
+        uses.filter_map(|(name, uses)| suggestions::suggest(uses, name, self.seeded.contains(name)))
             .collect()
     }
 }

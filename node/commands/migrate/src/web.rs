@@ -5,6 +5,7 @@
 
 mod files;
 mod inits;
+mod servers;
 mod wrapper;
 
 use std::collections::BTreeSet;
@@ -13,6 +14,7 @@ use yunbase_cli::failure::CliError;
 use yunbase_cli::language::Text;
 use yunbase_cli::text;
 
+use crate::flow::Resolver;
 use crate::install::Options;
 use crate::layout::{Kind, Layout};
 use crate::report::{Finding, Task};
@@ -52,6 +54,8 @@ pub(crate) struct Web {
     pub(crate) clients: BTreeSet<String>,
     /// The files of web apps. Empty if there are no clients.
     pub(crate) pages: BTreeSet<String>,
+    /// The files of the project's own server, which are no pages even if one imports them.
+    pub(crate) servers: BTreeSet<String>,
     /// The scripts that use manager-node.
     pub(crate) scripts: BTreeSet<String>,
     /// The clients whose wrapper replaces the environment that `init` names.
@@ -86,6 +90,15 @@ pub(crate) fn stage(tree: &mut Tree, layout: &Layout, options: &Options) -> Resu
         }
     }
     web.pages = files.pages(tree, layout, &web.clients);
+    web.servers = servers::find(
+        &files.imports,
+        &web.clients,
+        &Resolver::new(tree, layout, &web),
+    );
+    // WeChat loads the scripts of the Mini Program without an import.
+    web.servers
+        .retain(|path| web.pages.contains(path) || !layout.is_application(path));
+    web.pages.retain(|path| !web.servers.contains(path));
     web.scripts.clone_from(&files.managers);
     web.files = files;
     Ok(web)

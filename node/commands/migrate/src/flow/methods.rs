@@ -69,6 +69,7 @@ impl Flow {
                 }
                 let callee = self.constant(Value::Object(object));
                 let call = self.call(callee, first, arguments);
+                self.calls[call].span = self.calls[id].span.clone();
                 self.finish(id, self.calls[call].result);
             }
             "bind" if is_function && !is_own => {
@@ -119,7 +120,9 @@ impl Flow {
         if let "forEach" | "map" | "filter" | "find" | "findIndex" | "some" | "every" | "flatMap" =
             &*method
         {
-            returned = self.result_of(first, &[items, UNKNOWN]);
+            let call = self.call(first, NOTHING, Arguments::of(&[items, UNKNOWN]));
+            self.calls[call].span = self.calls[id].span.clone();
+            returned = self.calls[call].result;
         }
         let mut added = arguments.listed.clone();
         added.extend(arguments.spread.map(|spread| self.items(spread)));

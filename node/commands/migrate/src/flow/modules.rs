@@ -40,7 +40,8 @@ pub(crate) struct Resolver<'t> {
     tree: &'t Tree,
     layout: &'t Layout,
     web: &'t Web,
-    aliases: Aliases,
+    /// For each Mini Program.
+    aliases: BTreeMap<&'t str, Aliases>,
     /// For each package that has web pages.
     web_aliases: BTreeMap<&'t str, Aliases>,
 }
@@ -88,7 +89,10 @@ impl<'t> Resolver<'t> {
             tree,
             layout,
             web,
-            aliases: aliases(tree, layout.root()),
+            aliases: layout
+                .app_roots()
+                .map(|root| (root, aliases(tree, root)))
+                .collect(),
             web_aliases,
         }
     }
@@ -106,12 +110,13 @@ impl<'t> Resolver<'t> {
                 .get(from)
                 .map(|page| package_of(self.tree, page));
             let own = package.and_then(|package| self.web_aliases.get(package));
-            let aliases = own.into_iter().flatten().chain(&self.aliases);
+            let root = self.layout.app_root(from);
+            let aliases = own.into_iter().chain(self.aliases.get(root)).flatten();
             paths.extend(aliases.map(|(prefix, target)| {
                 resolve("", &format!("{target}{}", specifier.strip_prefix(prefix)?))
             }));
             // A Mini Program may leave out `./`.
-            paths.extend([parent(from), self.layout.root()].map(|base| resolve(base, specifier)));
+            paths.extend([parent(from), root].map(|base| resolve(base, specifier)));
         }
         let candidates = paths.into_iter().flatten().flat_map(|path| {
             let source = path.strip_suffix(".js").unwrap_or(&path);

@@ -29,8 +29,8 @@ impl Strings<'_> {
 
 /// The values that an expression may have.
 pub(crate) struct Values<'f> {
-    flow: &'f Flow,
-    values: Vec<Value>,
+    pub(super) flow: &'f Flow,
+    pub(super) values: Vec<Value>,
 }
 
 impl<'f> Values<'f> {
@@ -114,11 +114,6 @@ impl<'f> Values<'f> {
         }
     }
 
-    /// Whether it may be an openid, or the placeholder for the caller's.
-    pub(crate) fn is_openid(&self) -> bool {
-        self.values.contains(&Value::Openid) || self.strings().known.contains("{openid}")
-    }
-
     pub(crate) fn strings(&self) -> Strings<'f> {
         let mut strings = Strings::default();
         for value in &self.values {
@@ -138,8 +133,8 @@ impl<'f> Values<'f> {
 /// A call in the source code.
 #[derive(Clone, Copy)]
 pub(crate) struct Site<'f> {
-    flow: &'f Flow,
-    id: CallId,
+    pub(super) flow: &'f Flow,
+    pub(super) id: CallId,
 }
 
 impl<'f> Site<'f> {
@@ -164,7 +159,9 @@ impl<'f> Site<'f> {
 
     /// Where the name of the function stands.
     pub(crate) fn offset(self) -> usize {
-        self.call().name.map_or(0, |(_, offset)| offset)
+        self.call()
+            .name
+            .map_or(self.call().span.start, |(_, offset)| offset)
     }
 
     /// Whether both are links of one chain, such as `a.b().c()`.
@@ -180,6 +177,12 @@ impl<'f> Site<'f> {
     /// Whether it calls a method of `wx.cloud`.
     pub(crate) fn is_on_cloud(self) -> bool {
         self.flow.values(self.call().receiver) == [Value::Cloud]
+    }
+
+    /// Whether it may call a method of a collection or a query.
+    pub(crate) fn is_on_query(self) -> bool {
+        let mut receivers = self.flow.values(self.call().receiver).iter();
+        receivers.any(|value| matches!(value, Value::Collection(_)))
     }
 
     /// The members of `models` whose method it calls; `NAME` if none of their names is known.

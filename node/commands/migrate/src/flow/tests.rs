@@ -15,7 +15,8 @@ fn found(files: &[(&str, &str)]) -> String {
         .collect();
     let report = Project::with(&files).migrate();
     let mut names = Vec::from_iter(report.collections);
-    for finding in report.findings.iter().filter(|it| it.kind != "environment") {
+    let findings = report.findings.iter();
+    for finding in findings.filter(|it| !matches!(it.kind, "environment" | "package")) {
         assert_eq!(finding.kind, "collection", "{finding:?}");
         names.push("?".to_owned());
     }

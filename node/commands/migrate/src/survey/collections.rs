@@ -7,11 +7,10 @@ use yunbase_cli::text;
 
 use super::mentions::NAME_BYTES_MAX;
 use super::sources::{Side, Sources};
-use super::uses::Uses;
-use super::{CLOSED, Survey};
+use super::{CLOSED, Survey, requests};
 use crate::flow::{Site, Strings, Values};
 use crate::layout::Kind;
-use crate::report::{Finding, Step};
+use crate::report::{Finding, Proposal, Step};
 
 /// The vendor's rule for collection names.
 pub(super) fn is_collection(name: &str) -> bool {
@@ -28,6 +27,21 @@ fn names<'s>(sources: &'s Sources<'_>, values: &Values<'s>) -> Strings<'s> {
     names
 }
 
+/// The collections that `strings` may name in the call `site`.
+pub(super) fn named_at(
+    sources: &Sources<'_>,
+    site: Site<'_>,
+    strings: Strings<'_>,
+) -> BTreeSet<String> {
+    let mut names = sources.mentions.complete(strings);
+    if sources.is_in_function(site) {
+        let sent = sent_by_callers(sources, &names);
+        names.known.extend(sent);
+    }
+    let names = names.known.into_iter().filter(|name| is_collection(name));
+    names.map(str::to_owned).collect()
+}
+
 /// Returns whether every collection that pages use is known.
 pub(super) fn find(
     sources: &Sources<'_>,
@@ -39,7 +53,7 @@ pub(super) fn find(
         .calls("collection")
         .filter(|site| site.has_arguments())
     {
-        let mut names = names(sources, &site.argument(0));
+        let names = names(sources, &site.argument(0));
         if !names.is_complete() || (names.known.is_empty() && !names.is_unused) {
             let message = text!(
                 "the collection name is computed; add the collections that it can name, with rules if pages use them",
@@ -48,24 +62,20 @@ pub(super) fn find(
             findings.push(sources.finding(site, "collection", message));
             is_complete &= !sources.is_in_page(site);
         }
-        if sources.is_in_function(site) {
-            let sent = sent_by_callers(sources, &names);
-            names.known.extend(sent);
-        }
-        for name in &names.known {
-            let uses = note(sources, survey, site, name);
-            for operation in site.operations() {
-                if sources.is_in_page(operation) || sources.is_in_function(operation) {
-                    uses.note(operation, sources.is_in_page(operation));
-                }
-            }
+        for name in named_at(sources, site, names) {
+            note(sources, survey, site, &name);
         }
         let sorts = site.operations().filter(|it| it.name() == "orderBy");
         findings.extend(sorts.flat_map(|sort| directions(sources, sort)));
     }
     for site in sources.flow.sites().filter(|site| site.name() == "lookup") {
         for name in names(sources, &site.argument(0).member("from")).known {
-            note(sources, survey, site, name).page_reads |= sources.is_in_page(site);
+            note(sources, survey, site, name);
+        }
+    }
+    for (name, request) in requests::find(sources) {
+        if let Some(uses) = survey.uses.get_mut(&name) {
+            uses.requests.push(request);
         }
     }
     creations(sources, survey, findings);
@@ -95,6 +105,10 @@ pub(super) fn close(
         if knows_pages && own.is_null() && !sources.mentions.app_strings.contains(name) {
             survey.closed.insert(name.clone());
         } else if own["rules"].is_null() {
+            let place = uses.and_then(|uses| uses.first_place.clone());
+            survey
+                .proposals
+                .push(Proposal::close_collection(name, place));
             lines.push(format!("\"{name}\": {{\"rules\": \"{CLOSED}\"}}"));
         }
     }
@@ -111,22 +125,17 @@ pub(super) fn close(
     }
 }
 
-fn note<'s>(
-    sources: &Sources<'_>,
-    survey: &'s mut Survey,
-    site: Site<'_>,
-    name: &str,
-) -> &'s mut Uses {
+fn note(sources: &Sources<'_>, survey: &mut Survey, site: Site<'_>, name: &str) {
     survey.collections.insert(name.to_owned());
     let uses = survey.uses.entry(name.to_owned()).or_default();
-    if sources.is_in_page(site) && uses.place.is_none() {
-        let (file, line) = sources.place(site);
-        uses.place = Some((file.to_owned(), line));
-    } else if sources.side(site.file()) == Side::Web && uses.web_place.is_none() {
-        let (file, line) = sources.place(site);
-        uses.web_place = Some((file.to_owned(), line));
+    let (file, line) = sources.place(site);
+    let place = || (file.to_owned(), line);
+    uses.first_place.get_or_insert_with(place);
+    if sources.is_in_page(site) {
+        uses.place.get_or_insert_with(place);
+    } else if sources.side(site.file()) == Side::Web {
+        uses.web_place.get_or_insert_with(place);
     }
-    uses
 }
 
 /// For `event.collection` and its like, the values that calls of `callFunction` send under that name.

@@ -1,19 +1,7 @@
-//! Finds out whose documents a query asks for. Unlike the mode PRIVATE, a custom rule refuses a query that does not say so.
+//! Finds out whether the users of a web app read only their own documents.
 
-use serde_json::Value;
-use yunbase_cli::language::Text;
-
-use super::CLOSED;
 use super::sources::{Side, Sources};
 use crate::flow::{Site, is_openid_name};
-use crate::report::{Finding, Task};
-
-const OWNER: &str = "_openid";
-
-const UNFILTERED: Text = Text::fixed(
-    "under a custom rule with `doc._openid == auth.openid`, these queries fail because they lack that condition; add `.where({ _openid: '{openid}' })`, or that member to each `where` that they have",
-    "在含有 `doc._openid == auth.openid` 的自定义规则下，这些查询会因缺少该条件而失败；请添加 `.where({ _openid: '{openid}' })`，或把该字段加入已有的每个 `where`",
-);
 
 /// The calls of `collection()` that may name this collection.
 fn uses<'s>(sources: &'s Sources<'_>, name: &str) -> impl Iterator<Item = Site<'s>> {
@@ -83,33 +71,4 @@ pub(super) fn is_read_by_user(sources: &Sources<'_>, name: &str) -> bool {
 pub(super) fn is_added_by_web(sources: &Sources<'_>, name: &str) -> bool {
     let mut operations = uses(sources, name).flat_map(Site::operations);
     operations.any(|it| is_addition(&it) && sources.side(it.file()) == Side::Web)
-}
-
-/// The queries of the Mini Program that fail under `rules`, or under those that are advised for sharing `name` with an admin.
-pub(super) fn unfiltered(sources: &Sources<'_>, name: &str, rules: Option<&Value>) -> Vec<Finding> {
-    let needs_owner = match rules.filter(|rules| *rules != CLOSED) {
-        Some(rules) => rules["read"]
-            .as_str()
-            .is_some_and(|rule| rule.contains("doc._openid") && rule.matches("doc.").count() == 1),
-        None => uses(sources, name).flat_map(Site::operations).any(|it| {
-            let sets_owner =
-                sources.is_in_page(it) || it.argument(0).member("data").has_member(OWNER);
-            (is_addition(&it) && sets_owner) || filters_by(it, |field| field == OWNER)
-        }),
-    };
-    // A rule filters an aggregation, and is checked against a single document.
-    let is_allowed = |step: Site<'_>| {
-        matches!(step.name(), "doc" | "aggregate")
-            || filters_by(step, |field| matches!(field, OWNER | "_id"))
-    };
-    uses(sources, name)
-        .filter(|site| needs_owner && sources.is_in_page(*site))
-        .flat_map(|site| reads_without(site, is_allowed))
-        .map(|read| {
-            sources
-                .finding(read, "query", UNFILTERED)
-                .about(name)
-                .to(Task::EditCode)
-        })
-        .collect()
 }

@@ -103,7 +103,7 @@ impl<'s> Sources<'s> {
         let paths = tree
             .files()
             .filter(|path| *path == cloudbaserc || is_surveyed(layout, path));
-        let paths = paths.filter(|path| !web.pages.contains(*path));
+        let paths = paths.filter(|path| !web.pages.contains(*path) && !web.servers.contains(*path));
         let paths = paths.map(|path| match layout.is_function(path) {
             true => (sources.flow.module(path), Side::Function),
             false => (sources.flow.module(path), Side::App),
@@ -150,8 +150,16 @@ impl<'s> Sources<'s> {
                     sources.unread.insert(file);
                 }
             }
-            let imports = sources.flow.imports(file).0.iter();
-            pending.extend(imports.filter(|it| seen.insert(**it)).map(|it| (*it, side)));
+            for import in sources.flow.imports(file).0.clone() {
+                if side == Side::Web
+                    && !seen.contains(&import)
+                    && web.servers.contains(sources.flow.path(import))
+                {
+                    sources.flow.skip(import);
+                } else if seen.insert(import) {
+                    pending.push_back((import, side));
+                }
+            }
         }
         sources.flow.solve();
         sources.unused = reach::unused_files(tree, &sources, &resolver);
@@ -179,7 +187,7 @@ impl<'s> Sources<'s> {
             return Ok(());
         }
         let is_manifest =
-            parent(path) == self.layout.root() && MANIFESTS.contains(&file_name(path));
+            parent(path) == self.layout.app_root(path) && MANIFESTS.contains(&file_name(path));
         let mut reader = Reader {
             file,
             kind,
@@ -195,7 +203,10 @@ impl<'s> Sources<'s> {
                 flow.read_json(file, root);
                 json::walk("", root, &mut |name, value| {
                     if let Json::StringLit(literal) = value {
-                        reader.note_text(&literal.value, value.start());
+                        // Only editors load a schema.
+                        if name != "$schema" {
+                            reader.note_text(&literal.value, value.start());
+                        }
                         if file_name(path) == "cloudbaserc.json" {
                             reader.note_definition(name, &literal.value);
                         }

@@ -117,7 +117,11 @@ pub(super) fn report(
     for site in calls(sources) {
         is_anonymous |= ANONYMOUS_METHODS.contains(&site.name());
         if let Some((message, task)) = sign_in(site, is_set) {
-            findings.push(sources.finding(site, "sign-in", message).to(task));
+            let mut finding = sources.finding(site, "sign-in", message).to(task);
+            if ANONYMOUS_METHODS.contains(&site.name()) {
+                finding = finding.offer(&["policy", "sign_in.anonymous"], true);
+            }
+            findings.push(finding);
         }
         if site.name() == "init" && site.argument(0).has_member("accessKey") {
             is_anonymous = true;
@@ -152,7 +156,12 @@ pub(super) fn report(
                 Some(_) => continue,
             };
             let origin = site.origin(|caller| callers::passes(caller, name));
-            let finding = sources.finding(origin, "invoke", message);
+            let may_be_public = task == Task::EditProjectFile && message != OWN_RULE;
+            let mut finding = sources.finding(origin, "invoke", message);
+            // Beside a Mini Program, a web app is usually for the staff.
+            if may_be_public && sources.layout.kind == Kind::Web {
+                finding = finding.offer(&["policy", &format!("{INVOKE_PREFIX}{name}")], true);
+            }
             findings.push(finding.about(name).to(task));
         }
     }
@@ -172,7 +181,6 @@ fn report_collections(
         let Some((file, line)) = &uses.web_place else {
             continue;
         };
-        findings.extend(queries::unfiltered(sources, name, rules));
         let finding = |message| Finding::new(file, Some(*line), "collection", message).about(name);
         if rules.is_none()
             && sources.layout.kind == Kind::Web

@@ -7,6 +7,7 @@ use yunbase_cli::language::Text;
 
 use super::WRAPPER;
 use super::inits::SERVER_SDKS;
+use super::servers::Imports;
 use crate::flow::MANAGER_SDK;
 use crate::layout::{Kind, Layout};
 use crate::script;
@@ -33,6 +34,8 @@ pub(super) struct Files {
     /// The source files that may call `init` of one of the vendor's SDKs.
     pub(super) starters: BTreeSet<String>,
     pub(super) managers: BTreeSet<String>,
+    /// What each source file loads.
+    pub(super) imports: BTreeMap<String, Imports>,
     pub(super) unreadable: BTreeMap<String, Text>,
     /// Whether something loads tcb-js-sdk.
     pub(super) has_legacy: bool,
@@ -100,6 +103,7 @@ impl Files {
             self.bundles.extend(path_if(is_sdk || is_loader));
             return;
         }
+        self.imports.insert(path.to_owned(), Imports::of(text));
         self.has_legacy |= names(&LEGACY_NAMES);
         self.loaders.extend(path_if(is_loader));
         let is_server = names(&SERVER_SDKS) || names(&[MANAGER_SDK]);
@@ -133,12 +137,17 @@ impl Files {
             has_no_views && !is_within(layout.root(), folder)
         };
         let above: BTreeSet<&str> = clients.iter().flat_map(|path| folders(path)).collect();
-        let separate: Vec<&str> = above.into_iter().filter(is_separate).collect();
+        let separate: Vec<&str> = above.iter().copied().filter(is_separate).collect();
         let pages = self.candidates.union(clients).filter(|path| {
             !layout.is_application(path)
                 || script::PAGES.contains(&extension(path))
                 || separate.iter().any(|folder| is_within(path, folder))
         });
+        let is_mini_program = |folder: &str| {
+            let has = |name: &str| tree.has(&child(folder, name));
+            has("app.json") && (has("app.js") || has("app.ts")) && !above.contains(folder)
+        };
+        let pages = pages.filter(|path| !folders(path).any(is_mini_program));
         pages.cloned().collect()
     }
 

@@ -10,6 +10,7 @@ use oxc_ast_visit::walk;
 use super::Lowering;
 use crate::flow::graph::{ANY, GLOBAL, NOTHING, UNKNOWN, WINDOW};
 use crate::flow::{Node, Rule, Value, is_openid_name};
+use crate::script::range;
 
 /// The name of a member.
 #[derive(Clone, Copy)]
@@ -23,7 +24,9 @@ impl Lowering<'_> {
         match it.get_inner_expression() {
             Expression::StringLiteral(it) => self.flow.literal(&it.value),
             Expression::TemplateLiteral(it) => self.template(it),
-            Expression::NullLiteral(_) | Expression::BooleanLiteral(_) => NOTHING,
+            Expression::NullLiteral(_) => NOTHING,
+            Expression::BooleanLiteral(it) => self.flow.scalar(&it.value.to_string(), NOTHING),
+            Expression::NumericLiteral(it) => self.flow.scalar(&it.value.to_string(), UNKNOWN),
             Expression::Identifier(it) if is_openid_name(&it.name) => {
                 let values = [self.identifier(it), self.flow.constant(Value::Openid)];
                 self.flow.union(&values)
@@ -52,16 +55,16 @@ impl Lowering<'_> {
             Expression::ConditionalExpression(it) => {
                 self.expression(&it.test);
                 let results = [
-                    self.expression(&it.consequent),
-                    self.expression(&it.alternate),
+                    self.conditional(&it.consequent),
+                    self.conditional(&it.alternate),
                 ];
                 self.flow.union(&results)
             }
             Expression::LogicalExpression(it) => {
-                let operands = [self.expression(&it.left), self.expression(&it.right)];
+                let operands = [self.expression(&it.left), self.conditional(&it.right)];
                 match it.operator {
                     LogicalOperator::And => operands[1],
-                    _ => self.flow.union(&operands),
+                    _ => self.flow.or_default(operands[0], operands[1]),
                 }
             }
             Expression::BinaryExpression(it) if it.operator == BinaryOperator::Addition => {
@@ -86,6 +89,10 @@ impl Lowering<'_> {
                 }
             },
         }
+    }
+
+    fn conditional(&mut self, it: &Expression<'_>) -> Node {
+        self.in_branch(range(it).start, |this| this.expression(it))
     }
 
     pub(super) fn identifier(&mut self, it: &IdentifierReference<'_>) -> Node {
@@ -213,10 +220,14 @@ impl Lowering<'_> {
     pub(super) fn store(&mut self, object: Node, key: Key<'_>, from: Node) {
         match key {
             Key::Fixed(name) => {
-                let name = self.flow.name(name);
+                let (key, name) = (self.flow.literal(name), self.flow.name(name));
+                self.flow.note_write(object, key, from);
                 self.flow.watch(object, Rule::Store { name, from });
             }
-            Key::Computed(key) => self.flow.watch(key, Rule::StoreAt { object, from }),
+            Key::Computed(key) => {
+                self.flow.note_write(object, key, from);
+                self.flow.watch(key, Rule::StoreAt { object, from });
+            }
         }
     }
 }

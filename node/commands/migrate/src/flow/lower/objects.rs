@@ -43,7 +43,8 @@ impl Lowering<'_> {
                         Key::Fixed(name) => {
                             self.merge_option(object, name, property, value);
                             self.expose_to_template(name, value);
-                            let name = self.flow.name(name);
+                            let (key, name) = (self.flow.literal(name), self.flow.name(name));
+                            self.flow.note_write(node, key, value);
                             self.flow.set(object, name, value);
                         }
                         Key::Computed(_) => self.store(node, key, value),
@@ -123,7 +124,7 @@ impl Lowering<'_> {
         let Some(mut function) = self.flow.objects[id].function.take() else {
             return;
         };
-        let outer = self.context;
+        let (outer, branch) = (self.context, std::mem::take(&mut self.flow.branch));
         self.context = Context {
             this,
             result: function.result,
@@ -152,7 +153,7 @@ impl Lowering<'_> {
         } else if let Some(body) = body {
             self.visit_function_body(body);
         }
-        self.context = outer;
+        (self.context, self.flow.branch) = (outer, branch);
         self.flow.objects[id].function = Some(function);
         if self.markup.is_some() {
             let function = self.flow.constant(Value::Object(id));

@@ -40,8 +40,8 @@ fn collections_that_pages_use_without_rules_get_a_line_to_add() {
         .collect();
     let expected = [
         r#"a.js:1 "goods": {"rules": "ADMINWRITE"}"#,
-        r#"a.js:3 "orders": {"rules": "PRIVATE"}"#,
-        r#"a.js:4 "shops": {"rules": "ADMINWRITE"}"#,
+        r#"a.js:3 "orders": {}"#,
+        r#"a.js:4 "shops": {}"#,
         r#"a.js:2 "todos": {"rules": "PRIVATE"}"#,
     ];
     assert_eq!(lines, expected);
@@ -115,9 +115,10 @@ fn suggested(name: &str, page: &str, function: &str) -> Value {
     let line: Value =
         serde_json::from_str(&format!("{{{}}}", report.without_rules[0].add)).unwrap();
     let rules = line[name]["rules"].clone();
-    let text = report.to_string();
-    assert_eq!(text.contains("ADMINWRITE"), rules == "ADMINWRITE", "{text}");
-    assert!(!text.contains("READONLY"), "{text}");
+    assert_eq!(
+        report.without_rules[0].rules.clone().unwrap_or_default(),
+        rules
+    );
     rules
 }
 
@@ -183,6 +184,9 @@ fn documents_that_are_tied_to_an_openid_get_a_custom_rule() {
 fn nothing_that_may_be_personal_is_published() {
     for (name, page, function) in [
         ("users", "c.get()", ""),
+        ("coupons", "c.where({ code: e.code }).get()", ""),
+        ("salaries", "c.count()", ""),
+        ("settings", "c.doc('banner').get()", ""),
         ("things", "c.get()", "c.add({ data: event })"),
         (
             "things",
@@ -205,7 +209,11 @@ fn nothing_that_may_be_personal_is_published() {
     }
     let sell = "c.doc(id).update({ data: { stock: _.inc(-1) } })";
     assert_eq!(
-        suggested("goods", "c.where({ category }).get()", sell),
+        suggested(
+            "goods",
+            "c.where(category ? { category } : { sale: true }).get()",
+            sell
+        ),
         "ADMINWRITE"
     );
 }
@@ -236,7 +244,10 @@ fn the_rules_of_cloudbaserc_are_taken_over() {
         ]);
         let report = project.migrate();
         assert!(report.without_rules.is_empty());
-        assert_eq!(places(&report), ["cloudbaserc.json:0 collection"]);
+        assert_eq!(
+            places(&report),
+            ["a.js:1 query", "cloudbaserc.json:0 collection"]
+        );
         let closed = json!({ "rules": "ADMINONLY" });
         let expected = json!({ "a": closed, "b": { "rules": rule }, "c": closed, "d": { "rules": "PRIVATE" } });
         assert_eq!(collections(&project), expected);
@@ -253,8 +264,9 @@ fn a_collection_is_closed_if_only_functions_can_use_it() {
     assert!(
         project
             .migrate()
-            .to_string()
-            .contains("Only functions use these collections")
+            .access
+            .iter()
+            .any(|it| it.reason.contains("Only functions use these collections"))
     );
     assert_eq!(
         collections(&project),
@@ -308,11 +320,18 @@ fn a_collection_of_functions_that_stays_open_is_named_until_it_has_rules() {
         (FUNCTION, "db.collection('basket').get()"),
     ]);
     let line = r#"close them in `collections`: "basket": {"rules": "ADMINONLY"}"#;
-    assert!(project.migrate().to_string().contains(line));
-    assert!(project.migrate().to_string().contains(line));
+    let is_named = || {
+        project
+            .migrate()
+            .configure
+            .iter()
+            .any(|it| it.message.contains(line))
+    };
+    assert!(is_named());
+    assert!(is_named());
     project.write(
         "yunbase.json",
         r#"{"collections": {"basket": {"rules": "PRIVATE"}}}"#,
     );
-    assert!(!project.migrate().to_string().contains(line));
+    assert!(!is_named());
 }

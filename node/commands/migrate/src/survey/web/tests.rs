@@ -60,17 +60,84 @@ fn queries_that_the_rule_for_an_admin_refuses_are_named() {
     assert!(text.contains(".where({ _openid: '{openid}' })") && !text.contains("no code adds"));
     for (rules, count) in [
         (
-            r#"{"read": "auth.uid in ['a'] || doc._openid == auth.openid"}"#,
+            r#"{"read": "auth.uid in ['a'] || doc._openid == auth.openid", "create": true}"#,
             2,
         ),
-        (r#"{"read": true}"#, 0),
-        (r#""PRIVATE""#, 0),
+        (r#"{"read": true}"#, 1),
+        // The list of the admin is empty.
+        (r#""PRIVATE""#, 1),
     ] {
         project.write(
             "yunbase.json",
             format!(r#"{{"collections": {{"loans": {{"rules": {rules}}}}}}}"#),
         );
         assert_eq!(lines(&project, "query").len(), count, "{rules}");
+    }
+}
+
+#[test]
+fn the_writes_of_an_admin_are_named_before_and_after_a_suggestion_is_taken() {
+    let admin = "db.collection('books').get()\ndb.collection('books').add({ title })";
+    let project = shop("db.collection('books').get()", admin, "");
+    let report = project.migrate();
+    let refused = report.without_rules[0].refused.iter();
+    assert!(
+        refused
+            .map(|it| (&*it.file, it.line))
+            .eq([("src/admin.js", 2)])
+    );
+    for (rules, expected) in [
+        (r#""ADMINWRITE""#, &[2][..]),
+        (r#""PRIVATE""#, &[1]),
+        (r#"{"read": true, "write": "auth.uid in ['a']"}"#, &[]),
+    ] {
+        project.write(
+            "yunbase.json",
+            format!(r#"{{"collections": {{"books": {{"rules": {rules}}}}}}}"#),
+        );
+        assert_eq!(lines(&project, "query"), expected, "{rules}");
+    }
+}
+
+#[test]
+fn the_code_of_a_server_is_no_page() {
+    let read = "exports.read = (db) => db.collection('config').get();";
+    let mongo = format!("require('mongodb'); {read}");
+    let site = format!("{START} app.callFunction({{ name: 'desk' }});");
+    let express = "import express from 'express'; import './store.js'";
+    for (page, server, store, is_closed) in [
+        ("", "require('./store.js')", &*mongo, true),
+        (
+            "",
+            "require('./store').db.collection('config')",
+            &mongo,
+            true,
+        ),
+        ("", express, read, true),
+        ("import '../server/store.js'", "", &mongo, true),
+        ("import '../server/store.js'", express, read, false),
+        ("", "// require('express')\nrequire('./store')", read, false),
+    ] {
+        let project = Project(folder(&[
+            ("package.json", "{}"),
+            ("site/main.js", &[&site, page].concat()),
+            ("server/server.js", server),
+            ("server/store.js", store),
+            (
+                "cloudfunctions/desk/index.js",
+                "exports.main = () => db.collection('config').get()",
+            ),
+        ]));
+        assert_eq!(
+            lines(&project, "collection").is_empty(),
+            is_closed,
+            "{page} {server}"
+        );
+        assert_eq!(
+            project.read("yunbase.json").contains("ADMINONLY"),
+            is_closed,
+            "{page} {server}"
+        );
     }
 }
 
