@@ -379,7 +379,8 @@ impl ImportArgs {
         let destination = stored
             .clone()
             .map(|stored| stored.destination(self.conflict));
-        let (part, options) = (part.clone(), self.options.clone());
+        let (part, mut options) = (part.clone(), self.options.clone());
+        options.merges = self.conflict == Conflict::Merge;
         let previews = import.report.dry_run && self.dump.is_none();
         let opening = tokio::task::spawn_blocking(move || {
             part.open(options, place, destination).map(|mut opened| {

@@ -39,7 +39,7 @@ pub use message::{Message, Refusal};
 pub use numbers::Decimal;
 pub use options::{FileFormat, Options, Reformatted, Separator, Spaces};
 pub use products::Product;
-pub use rows::{Place, Row, Rows};
+pub use rows::{Changes, Place, Row, Rows};
 pub use types::FieldType;
 
 use input::Text;

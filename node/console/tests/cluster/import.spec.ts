@@ -143,6 +143,25 @@ for (const policy of ['merge', 'replace']) {
   });
 }
 
+test('rows for one document merge their nested cells', async ({ page }, info) => {
+  const call = await apiOf();
+  const collection = await newCollection(call);
+  const items = (a: object, b: object | null) => [
+    { _id: 'a', s: { kept: 'k', ...a } },
+    { _id: 'b', s: b },
+  ];
+  await call('Data/Execute', { env, insert: { collection, documents: items({}, null) } });
+  const path = info.outputPath('a.csv');
+  await writeFile(path, '_id,s.h,s.w\na,x,\na,,y\nb,x,\nb,,y\n');
+  await signIn(page);
+  const dialog = await choose(page, collection, path);
+  await dialog.getByRole('combobox').filter({ hasText: 'Merge into' }).selectOption('merge');
+  await expect(dialog).toContainText('s.h: 2, s.w: 2');
+  await dialog.getByRole('button', { name: 'Import', exact: true }).click();
+  await expect(page.getByText('Imported 4, skipped 0, 0 with errors.')).toBeVisible();
+  await expectStored(call, collection, items({ h: 'x', w: 'y' }, { h: 'x', w: 'y' }));
+});
+
 test('a table is not compared with a system collection', async ({ request }) => {
   const { username, password } = await addOperator(await apiOf(), 'developer');
   const base = `${cluster?.http[0]}/yunbase.v1`;

@@ -14,7 +14,7 @@ use yunbase_base::error_code::ErrorCode;
 use yunbase_base::ids::with_id_first;
 use yunbase_client::{Client, Collection, Error, ErrorKind};
 use yunbase_docdb_core::value::key::encoded;
-use yunbase_transfer::read::bson_rows;
+use yunbase_transfer::read::{Changes, bson_rows};
 
 use super::Conflict;
 use super::rows::Row;
@@ -77,11 +77,18 @@ struct Good {
     line: Option<u64>,
     collection: Arc<str>,
     bytes: Bytes,
+    changes: Option<Changes>,
     /// The `_id` in the encoding in which equal ones are equal, if there is one.
     key: Option<Vec<u8>>,
 }
 
 impl Good {
+    fn is_unchanged(&self) -> bool {
+        self.changes.as_ref().is_some_and(|changes| {
+            RawDocument::from_bytes(&changes.set).is_ok_and(RawDocument::is_empty)
+        })
+    }
+
     /// Whether inserting this row results in `stored`. Nodes of earlier releases do not move `_id` to the front.
     fn is_stored_as(&self, stored: &[u8]) -> bool {
         let moved = || with_id_first(RawDocument::from_bytes(&self.bytes).ok()?);
@@ -125,6 +132,7 @@ impl Writer {
                     line: row.line,
                     collection: row.collection,
                     bytes: self.with_id(bytes, row.number),
+                    changes: row.changes,
                     key: None,
                 }),
                 Err(reason) => done.rejections.push(Rejection {
@@ -248,6 +256,7 @@ impl Writer {
                 true,
             ))),
             Conflict::Skip => Some(Settled::Skipped),
+            Conflict::Merge if row.is_unchanged() => Some(Settled::Written),
             Conflict::Replace | Conflict::Merge => None,
         }
     }
@@ -343,7 +352,7 @@ impl Writer {
         Ok(Settled::Rejected(self.rejection(&row, reason, conflict)))
     }
 
-    /// Sets the fields of the row in the document with its `_id`; others stay.
+    /// Sets the changed cells of a table, or else the top-level fields of the row, in the document with its `_id`; others stay.
     async fn merge(
         &self,
         collection: &Collection<Document>,
@@ -352,13 +361,16 @@ impl Writer {
     ) -> Result<Settled, Error> {
         let reject =
             |reason: &str| Settled::Rejected(self.rejection(row, reason.to_owned(), false));
-        let Ok(mut fields) = Document::from_reader(&*row.bytes) else {
+        let changes = row.changes.as_ref();
+        let bytes = changes.map_or(&row.bytes, |changes| &changes.set);
+        let Ok(mut fields) = Document::from_reader(&**bytes) else {
             return Ok(reject("is not BSON"));
         };
         fields.remove("_id");
-        if let Some(name) = fields
-            .keys()
-            .find(|name| name.is_empty() || name.starts_with('$') || name.contains('.'))
+        if changes.is_none()
+            && let Some(name) = fields
+                .keys()
+                .find(|name| name.is_empty() || name.starts_with('$') || name.contains('.'))
         {
             let reason = format!("field {name:?} has a name that cannot be merged");
             return Ok(reject(&reason));
@@ -374,6 +386,14 @@ impl Writer {
                 }
                 inserted => inserted.map(|_| Settled::Written),
             };
+        }
+        if let Some(changes) = changes {
+            for path in &changes.null_parents {
+                let filter = doc! {"_id": id.clone(), path.as_str(): Bson::Null};
+                collection
+                    .update_one(filter, doc! {"$set": {path.as_str(): {}}})
+                    .await?;
+            }
         }
         let updated = collection.upsert(doc! {"_id": id.clone()}, doc! {"$set": fields});
         updated.await.map(|_| Settled::Written)

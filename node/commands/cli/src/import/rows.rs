@@ -4,7 +4,7 @@ use std::io::BufRead;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use yunbase_transfer::read::{self, Finisher, Refusal, bson_rows};
+use yunbase_transfer::read::{self, Changes, Finisher, Refusal, bson_rows};
 
 use super::archive::{Blocks, Step};
 
@@ -25,6 +25,7 @@ pub(super) struct Row {
     pub(super) collection: Arc<str>,
     /// The document as BSON, or why the row is invalid.
     pub(super) document: Result<Bytes, String>,
+    pub(super) changes: Option<Changes>,
     /// The beginning of an invalid row.
     pub(super) text: String,
     /// The memory that the row takes.
@@ -49,6 +50,7 @@ impl Row {
             line: row.line,
             collection,
             document: row.document.map_err(|error| error.message),
+            changes: row.changes,
             text: row.text,
             size_bytes,
             reply_bytes,

@@ -449,3 +449,20 @@ async fn a_resumed_table_is_read_as_in_its_first_run() {
         assert_eq!(fake.store().documents("c").last(), Some(&last));
     }
 }
+
+#[tokio::test]
+async fn a_merged_table_sends_only_its_changed_paths() {
+    let fake = Fake::start(1).await;
+    import(&fake, r#"{"_id":"a","s":{"h":1,"w":2,"sold":3}}"#, &[])
+        .await
+        .unwrap();
+    let table = "_id,s.h,s.w,s.sold\na,5,,3\na,,6,3\n";
+    import(&fake, table, &["--conflict", "merge"])
+        .await
+        .unwrap();
+    // The fake stores the paths of an update as field names.
+    assert_eq!(
+        fake.store().documents("c"),
+        [doc! {"_id": "a", "s": {"h": 1, "w": 2, "sold": 3}, "s.h": 5, "s.w": 6}]
+    );
+}

@@ -59,7 +59,11 @@ impl Zone {
     /// The zone of `--timezone`, or that of the machine.
     pub(super) fn of(options: &Options) -> Self {
         let system = || Self(TimeZone::try_system().unwrap_or(TimeZone::UTC));
-        options.timezone.clone().unwrap_or_else(system)
+        let zone = options
+            .timezone
+            .as_ref()
+            .or(options.local_timezone.as_ref());
+        zone.cloned().unwrap_or_else(system)
     }
 
     pub(super) fn name(&self) -> String {

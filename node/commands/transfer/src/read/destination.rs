@@ -36,7 +36,7 @@ pub enum Existing {
     Keep,
     /// Replaces it with the row.
     Replace,
-    /// Sets the top-level fields of the row in it.
+    /// Writes the [`super::Changes`] of the row to it.
     Merge,
 }
 

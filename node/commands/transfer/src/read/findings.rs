@@ -69,7 +69,7 @@ impl Findings {
     pub(super) fn use_zone(&mut self, options: &Options) {
         let zone = Zone::of(options).name();
         let is_new = self.timezone.replace(zone.clone()).as_ref() != Some(&zone);
-        if is_new && options.timezone.is_none() {
+        if is_new && options.timezone.is_none() && options.local_timezone.is_none() {
             self.notes.push(message!(
                 "timezone_assumed",
                 "dates without an offset are read in this machine's time zone, {zone}; use --timezone to override",

@@ -8,7 +8,7 @@ use serde_json::{Map, Value};
 /// Characters of the user's text that a message quotes.
 const QUOTED_CHARS_MAX: usize = 60;
 /// Names that a message lists.
-const LISTED_MAX: usize = 30;
+pub(super) const LISTED_MAX: usize = 30;
 
 /// A refusal, a row error or a note.
 #[derive(Debug, Clone, PartialEq, Serialize)]

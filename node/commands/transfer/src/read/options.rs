@@ -151,4 +151,11 @@ pub struct Options {
     /// The collection being imported into. It selects among the collections of a JSON file.
     #[arg(skip)]
     pub collection: Option<String>,
+    /// The rows of a table need their [`super::Changes`], even without a destination.
+    #[arg(skip)]
+    #[serde(skip)]
+    pub merges: bool,
+    /// The browser's time zone, which takes the place of the machine's.
+    #[arg(skip)]
+    pub local_timezone: Option<Zone>,
 }

@@ -19,6 +19,15 @@ pub struct Place {
     pub rows: u64,
 }
 
+/// What a merge writes if the `_id` of a table's row exists.
+#[derive(Debug)]
+pub struct Changes {
+    /// The operand of `$set` as BSON: the changed cells by their paths. It may have no fields.
+    pub set: Bytes,
+    /// Paths that must first become empty documents if they are still null, because `$set` cannot pass through null.
+    pub null_parents: Vec<String>,
+}
+
 /// One row.
 #[derive(Debug)]
 pub struct Row {
@@ -28,6 +37,8 @@ pub struct Row {
     pub line: Option<u64>,
     /// The document as BSON, or why the row is invalid.
     pub document: Result<Bytes, Message>,
+    /// Without them, a merge sets the top-level fields of `document`.
+    pub changes: Option<Changes>,
     /// The beginning of the row if it is invalid, otherwise empty.
     pub text: String,
     /// The approximate size of the document's `_id`, if it has one.
@@ -50,6 +61,7 @@ impl Row {
         Self {
             number,
             line: None,
+            changes: None,
             document,
             text,
             id_bytes,

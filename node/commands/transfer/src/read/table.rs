@@ -3,6 +3,7 @@
 //! [`inspect`] reads the whole table once to check it and to choose the type of each column. [`TablePlan::rows`] reads it
 //! again to produce the documents. If the destination has documents, `stored` decides the values and types instead.
 
+mod changes;
 mod delimited;
 mod dialect;
 mod encode;
@@ -26,9 +27,10 @@ use super::input::Text;
 use super::rows::TEXT_BYTES_MAX;
 use super::types::{Style, Type};
 use super::{
-    Column, Destination, FileFormat, Findings, Finisher, Message, Options, Reader, Refusal, Row,
-    STORED_TYPES_KEY,
+    Column, Destination, Existing, FileFormat, Findings, Finisher, Message, Options, Reader,
+    Refusal, Row, STORED_TYPES_KEY,
 };
+use changes::Differ;
 use delimited::{Delimited, Dialect};
 use encode::{ELEMENT_BYTES, Encoder};
 use header::{Header, SAMPLE_ROWS};
@@ -104,6 +106,7 @@ pub(super) struct TablePlan {
     filler: Option<Filler>,
     /// Set if the destination has documents.
     matcher: Option<Arc<Matcher>>,
+    merges: bool,
 }
 
 /// Where the column names are.
@@ -184,6 +187,10 @@ pub(super) fn inspect(
         readings: Vec::new(),
         filler,
         matcher: None,
+        merges: options.merges
+            || destination
+                .as_ref()
+                .is_some_and(|to| to.existing == Existing::Merge),
     };
     if let Some(sample) = destination.map(Sample::read).transpose()?.flatten() {
         plan.root = names::tree(&sample.field_names(&names), options.flat_names)?;
@@ -205,7 +212,7 @@ pub(super) fn inspect(
     }
     plan.readings = readings(&surveys, &context, findings)?;
     if let Some(matcher) = &plan.matcher {
-        matcher.check(plan.records(text, 0)?, names.len(), findings)?;
+        matcher.check(plan.records(text, 0)?, &plan.readings, findings)?;
     }
     Ok(plan)
 }
@@ -379,6 +386,7 @@ impl TablePlan {
             records: self.records(text, offset)?,
             record: Record::default(),
             pairs: Pairs::default(),
+            differ: Differ::default(),
             overhead_bytes: names.map(|bytes| bytes + ELEMENT_BYTES).sum(),
             has_json: (self.readings.iter()).any(|reading| reading.wanted == Some(Type::Json)),
             plan: self.clone(),
@@ -416,6 +424,7 @@ pub(super) struct TableRows {
     records: DataRecords,
     record: Record,
     pairs: Pairs,
+    differ: Differ,
     /// What a document takes besides the text of its cells.
     overhead_bytes: usize,
     /// A JSON cell can hold a type that the database does not support.
@@ -424,7 +433,7 @@ pub(super) struct TableRows {
 
 impl TableRows {
     pub(super) fn read(&mut self, finisher: &Finisher) -> Result<Option<Row>, Refusal> {
-        let (number, finished) = if let Some(matcher) = &self.plan.matcher {
+        let (number, finished, stored) = if let Some(matcher) = &self.plan.matcher {
             let Some(pair) = self.pairs.next(&mut self.records, matcher)? else {
                 return Ok(None);
             };
@@ -436,18 +445,31 @@ impl TableRows {
                 false => finisher.finish(bytes, false),
             });
             self.record = pair.record;
-            (pair.number, finished)
+            (pair.number, finished, pair.stored.unwrap_or_default())
         } else if self.records.read(&mut self.record)? {
             let finished = (self.encode()).and_then(|bytes| finisher.finish(bytes, !self.has_json));
-            (self.records.number, finished)
+            (self.records.number, finished, None)
         } else {
             return Ok(None);
         };
+        let mut changes = None;
+        let finished = finished.and_then(|(bytes, id_bytes)| {
+            if self.plan.merges {
+                changes = self.differ.changes(
+                    &self.plan.root,
+                    &self.record,
+                    &bytes,
+                    stored.as_deref(),
+                )?;
+            }
+            Ok((bytes, id_bytes))
+        });
         let separator = char::from(self.plan.origin.separator().unwrap_or(b','));
         let shown = || self.record.shown(separator, TEXT_BYTES_MAX);
         Ok(Some(Row {
             line: Some(self.record.line),
             end_offset: self.record.end,
+            changes,
             ..Row::new(number, finished, shown)
         }))
     }

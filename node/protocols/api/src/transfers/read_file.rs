@@ -92,7 +92,17 @@ fn read(
         let row = row?;
         let (number, line) = (row.number, json!(row.line));
         text.clear();
-        match row.document.and_then(|bytes| canonical(&bytes, &mut text)) {
+        let written = row.document.and_then(|bytes| {
+            canonical(&bytes, &mut text)?;
+            if let Some(changes) = &row.changes {
+                text.push_str(r#","set":"#);
+                canonical(&changes.set, &mut text)?;
+                text.push_str(r#","null_parents":"#);
+                text.push_str(&json!(changes.null_parents).to_string());
+            }
+            Ok(())
+        });
+        match written {
             Ok(()) => writeln!(out, r#"{{"row":{number},"line":{line},"document":{text}}}"#)?,
             Err(error) => {
                 let rejected =

@@ -4,6 +4,7 @@
 //! is read once to learn the types and once to check every cell, so a cell that does not fit refuses the whole file.
 
 mod assemble;
+mod check;
 mod compare;
 mod kinds;
 mod learn;
@@ -14,19 +15,20 @@ mod tests;
 
 use std::collections::BTreeSet;
 
+use bson::spec::ElementType;
 use bson::{Bson, Document};
 
 use super::delimited::is_guarded;
 use super::record::{Cell, Record};
 use super::survey::Reading;
-use super::{DataRecords, TablePlan, encode, shape};
+use super::{TablePlan, encode};
 use crate::read::finish::invalid_document;
 use crate::read::types::Style;
-use crate::read::{Destination, Existing, Findings, Message, Reformatted, Refusal, Zone};
+use crate::read::{Destination, Existing, Message, Reformatted, Refusal, Zone};
 use compare::Likeness;
 use kinds::Kinds;
 pub(super) use learn::Sample;
-pub(super) use lookup::{Pair, Pairs};
+pub(super) use lookup::{Pair, Pairs, key};
 
 /// What is known about the fields of a table in its destination.
 pub(super) struct Matcher {
@@ -54,6 +56,10 @@ struct Column {
     /// Set if `--types` names the column.
     declared: Option<Reading>,
     kinds: Kinds,
+    /// The kind other than text that inference gives the column, and its name in `--types`.
+    inferred: Option<(ElementType, &'static str)>,
+    /// `--infer-types` is set, so a column without an inferred kind is text.
+    infers: bool,
     /// The cells are Extended JSON, so text is in quotes.
     is_json: bool,
     is_sheet: bool,
@@ -75,6 +81,17 @@ enum Meaning<'a> {
     Plain,
 }
 
+impl Meaning<'_> {
+    fn into_value(self, cell: Cell<&str>, reading: &Reading) -> Result<Option<Bson>, Message> {
+        match self {
+            Self::Unchanged(value) | Self::Restored(value) => Ok(value.cloned()),
+            Self::Cleared => Ok(None),
+            Self::Edited(value) => Ok(Some(value)),
+            Self::Plain => encode::value(cell, reading),
+        }
+    }
+}
+
 impl Column {
     fn is_typed(&self) -> bool {
         self.declared.is_none() && !self.kinds.is_empty()
@@ -82,6 +99,13 @@ impl Column {
 
     fn value<'a>(&self, document: &'a Document) -> Option<&'a Bson> {
         value_at(document, &self.path)
+    }
+
+    /// Whether a parent of the field is neither a document nor null.
+    fn leads_into_value(&self, document: &Document) -> bool {
+        (1..self.path.len())
+            .filter_map(|end| value_at(document, &self.path[..end]))
+            .any(|parent| !matches!(parent, Bson::Document(_) | Bson::Null))
     }
 
     fn leads_into_array(&self, document: &Document) -> bool {
@@ -103,63 +127,17 @@ impl Matcher {
         self.columns[column].is_typed()
     }
 
-    /// Refuses the table if a cell does not fit, and adds to `findings` what the import will do.
-    pub(super) fn check(
-        &self,
-        mut records: DataRecords,
-        width: usize,
-        findings: &mut Findings,
-    ) -> Result<(), Refusal> {
-        let (mut pairs, mut existing, mut new) = (Pairs::default(), 0, 0);
-        let (mut restored, mut cleared) = (Tally::default(), Tally::default());
-        while let Some(pair) = pairs.next(&mut records, self)? {
-            if !shape::fits(&pair.record, width) {
-                continue;
-            }
-            let stored = pair.stored?;
-            existing += u64::from(stored.is_some());
-            new += u64::from(stored.is_none());
-            for (index, column) in self.columns.iter().enumerate() {
-                match self.meaning(index, &pair.record, stored.as_deref())? {
-                    Meaning::Restored(_) => restored.add(column),
-                    Meaning::Cleared => cleared.add(column),
-                    _ => {}
-                }
-            }
-        }
-        let named = self.columns.iter().filter(|column| !column.name.is_empty());
-        for (shown, column) in findings.columns.iter_mut().zip(named) {
-            if column.is_typed() {
-                shown.kind = column.kinds.type_name();
-            }
-        }
-        findings.notes.push(messages::rows_matched(existing, new));
-        findings
-            .notes
-            .extend(restored.note(messages::cells_restored));
-        if self.destination.existing == Existing::Merge {
-            findings.notes.extend(cleared.note(messages::cells_empty));
-        }
-        Ok(())
-    }
-
     /// The document of a row as BSON, and whether it has its final `_id`.
     pub(super) fn encode(&self, pair: &Pair, plan: &TablePlan) -> Result<(Vec<u8>, bool), Message> {
         let (record, stored) = (&pair.record, pair.stored.clone()?);
         let mut values = Vec::with_capacity(self.columns.len());
         for (index, column) in self.columns.iter().enumerate() {
-            values.push(match self.meaning(index, record, stored.as_deref())? {
-                Meaning::Unchanged(value) | Meaning::Restored(value) => value.cloned(),
-                Meaning::Cleared => None,
-                Meaning::Edited(value) => Some(value),
-                Meaning::Plain => {
-                    encode::value(record.cell(column.index), &plan.readings[column.index])?
-                }
-            });
+            let meaning = self.meaning(index, record, stored.as_deref())?;
+            values
+                .push(meaning.into_value(record.cell(column.index), &plan.readings[column.index])?);
         }
         let id = self.id.and_then(|index| values[index].clone());
-        let merges = self.destination.existing == Existing::Merge;
-        let mut document = assemble::row(&plan.root, &mut values, stored.as_deref(), merges)?;
+        let mut document = assemble::row(&plan.root, &mut values, stored.as_deref())?;
         let has_id = id.is_some();
         if let Some(id) = id {
             document.insert("_id", id);
@@ -206,6 +184,18 @@ impl Matcher {
             Some(old) => compare::likeness(cell, old, column),
             None => Likeness::Different,
         };
+        if let Some(Bson::DateTime(old)) = old
+            && self.given_zone.is_none()
+            && !column.is_zone_certain
+            && compare::is_in_other_zone(&cell.to_text(), *old, column)
+        {
+            return Err(messages::zone_unknown(
+                line,
+                &column.name,
+                &cell.to_text(),
+                &column.style.zone.name(),
+            ));
+        }
         match (likeness, self.reformatted) {
             (Likeness::Exact | Likeness::Same, _) => return Ok(Meaning::Unchanged(old)),
             (Likeness::Different, _) | (_, Some(Reformatted::Import)) => {}
@@ -244,24 +234,5 @@ impl Matcher {
             ));
         }
         kinds::convert(cell, line, old, column).map(Meaning::Edited)
-    }
-}
-
-/// The cells that a note is about.
-#[derive(Default)]
-struct Tally<'a> {
-    cells: u64,
-    columns: BTreeSet<&'a str>,
-}
-
-impl<'a> Tally<'a> {
-    fn add(&mut self, column: &'a Column) {
-        self.cells += 1;
-        self.columns.insert(&column.name);
-    }
-
-    fn note(self, message: fn(u64, &[String]) -> Message) -> Option<Message> {
-        let names: Vec<String> = self.columns.into_iter().map(str::to_owned).collect();
-        (self.cells > 0).then(|| message(self.cells, &names))
     }
 }

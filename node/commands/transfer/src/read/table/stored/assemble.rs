@@ -11,27 +11,14 @@ pub(super) fn row(
     root: &Field,
     values: &mut [Option<Bson>],
     stored: Option<&Document>,
-    merges: bool,
 ) -> Result<Document, Message> {
-    let mut row = fields(root, values, stored, merges)?;
-    for (name, value) in stored.filter(|_| merges).into_iter().flatten() {
-        // An update cannot set such a name, and need not if the value is the same.
-        if (name.contains('.') || name.starts_with('$'))
-            && row
-                .get(name)
-                .is_some_and(|new| format!("{new:?}") == format!("{value:?}"))
-        {
-            row.remove(name);
-        }
-    }
-    Ok(ordered(row, stored, false))
+    Ok(ordered(fields(root, values, stored)?, stored))
 }
 
 fn fields(
     parent: &Field,
     values: &mut [Option<Bson>],
     stored: Option<&Document>,
-    merges: bool,
 ) -> Result<Document, Message> {
     let mut children: Vec<&Field> = parent.children.iter().collect();
     if parent.is_interleaved {
@@ -45,11 +32,10 @@ fn fields(
     let mut document = Document::new();
     for child in children {
         let inner = stored.and_then(|stored| stored.get(&child.name)?.as_document());
-        let nested = fields(child, values, inner, merges)?;
+        let nested = fields(child, values, inner)?;
         let value = match child.column.and_then(|column| values[column].take()) {
             own if nested.is_empty() => own,
-            // A merge sets whole top-level fields, so the nested fields without a column must be included.
-            None | Some(Bson::Null) => Some(ordered(nested, inner, merges).into()),
+            None | Some(Bson::Null) => Some(ordered(nested, inner).into()),
             Some(_) => return Err(value_and_document(&child.name)),
         };
         document.extend(value.map(|value| (child.name.clone(), value)));
@@ -57,14 +43,12 @@ fn fields(
     Ok(document)
 }
 
-fn ordered(fields: Document, stored: Option<&Document>, keeps_others: bool) -> Document {
+fn ordered(fields: Document, stored: Option<&Document>) -> Document {
     let mut document = Document::new();
-    for (name, value) in stored.into_iter().flatten() {
+    for name in stored.into_iter().flat_map(Document::keys) {
         if fields.contains_key(name) {
             // This reserves the position.
             document.insert(name, Bson::Null);
-        } else if keeps_others {
-            document.insert(name, value.clone());
         }
     }
     document.extend(fields);

@@ -7,7 +7,7 @@ use yunbase_base::ejson::to_relaxed;
 
 use super::Column;
 use super::kinds::{as_double, is_abbreviated, is_padded, number, same_number};
-use crate::read::dates::MONTHS;
+use crate::read::dates::{self, MONTHS};
 use crate::read::table::delimited::is_guarded;
 use crate::read::table::record::Cell;
 use crate::read::types::Type;
@@ -248,6 +248,23 @@ fn of_date(
         Cell::Text(_) if is_cut_to(60_000) => Some(Likeness::Reformatted),
         _ => None,
     }
+}
+
+/// Whether `text` has no offset and may be `stored` in another time zone than that of the column.
+pub(super) fn is_in_other_zone(text: &str, stored: bson::DateTime, column: &Column) -> bool {
+    /// Offsets are multiples of 15 minutes.
+    const STEP_MS: i64 = 900_000;
+    const STEPS_PER_DAY: i64 = 96;
+    let Ok(Bson::DateTime(new)) = column.style.parse(text, Type::Date) else {
+        return false;
+    };
+    let new = new.timestamp_millis();
+    // A spreadsheet may also have dropped the seconds, or rounded the milliseconds.
+    let lost_ms = if new % 60_000 == 0 { 59_999 } else { 1000 };
+    let shift = (new + lost_ms).saturating_sub(stored.timestamp_millis());
+    (1..STEPS_PER_DAY).contains(&shift.div_euclid(STEP_MS).abs())
+        && shift.rem_euclid(STEP_MS) <= lost_ms + 500
+        && dates::parse(text.trim()).is_some_and(|written| written.offset.is_none())
 }
 
 /// Whether `text` is `stored` in an encoding that has `?` for some of its characters.

@@ -10,7 +10,7 @@ use crate::read::types::{Fault, Style, Type, evident_bool};
 use crate::read::{Decimal, Refusal, json, numbers};
 
 /// The kind of all numbers: JavaScript stores 12 as an integer and 12.5 as a double in the same field.
-const NUMBER: ElementType = ElementType::Double;
+pub(super) const NUMBER: ElementType = ElementType::Double;
 
 /// The types of the values of a field, apart from null.
 #[derive(Debug, Default)]
@@ -21,7 +21,7 @@ pub(super) struct Kinds {
     has_empty_text: bool,
 }
 
-fn kind_of(value: &Bson) -> ElementType {
+pub(super) fn kind_of(value: &Bson) -> ElementType {
     as_double(value).map_or(value.element_type(), |_| NUMBER)
 }
 
@@ -147,13 +147,15 @@ fn preferred(cell: Cell<&str>, old: Option<&Bson>, column: &Column) -> Option<El
     };
     // The change from "sold out" to 12 does not say that 12 is text, as the change from "11" does.
     let old = old.filter(|old| **old != Bson::Null && !old.as_str().is_some_and(is_only_text));
+    let inferred = column.inferred.map(|(kind, _)| kind);
     match (cell, old) {
         (Cell::Number(_), _) => Some(NUMBER),
         (Cell::Bool(_), _) => Some(ElementType::Boolean),
         (Cell::Date(_), _) => Some(ElementType::DateTime),
         (Cell::Guarded(_), _) => Some(ElementType::String),
+        _ if inferred.is_some_and(|kind| column.kinds.all().contains(&kind)) => inferred,
         (_, Some(old)) => Some(kind_of(old)),
-        (_, None) => None,
+        (_, None) => column.infers.then_some(ElementType::String),
     }
 }
 
@@ -164,8 +166,13 @@ fn read_as(
     column: &Column,
 ) -> Result<Bson, Fault> {
     let style = &column.style;
+    // Text may be typed without quotes in a column of Extended JSON too.
+    let is_bare_text = || {
+        json::cell(text)
+            .is_none_or(|value| value.as_str().is_none() && column.kinds.all().len() == 1)
+    };
     let plain = match (kind, cell) {
-        (ElementType::String, _) if !column.is_json => Ok(text.into()),
+        (ElementType::String, _) if !column.is_json || is_bare_text() => Ok(text.into()),
         (NUMBER, Cell::Number(number)) => Ok(numbers::of_cell(number)),
         (NUMBER, _)
             if is_padded(text.trim()) && column.is_sheet && matches!(cell, Cell::Guarded(_)) =>

@@ -2,9 +2,10 @@
 
 use std::collections::{BTreeSet, HashSet};
 
+use bson::spec::ElementType;
 use bson::{Bson, Document, doc};
 
-use super::kinds::{Kinds, is_padded};
+use super::kinds::{Kinds, NUMBER, is_padded};
 use super::{Column, Matcher, Pairs, compare, messages};
 use crate::read::destination::Found;
 use crate::read::table::delimited::is_guarded;
@@ -168,6 +169,8 @@ impl Sample {
                 path: names::path(field, options.flat_names),
                 declared: declared.transpose()?,
                 kinds: Kinds::default(),
+                inferred: inferred(survey, context),
+                infers: options.infer_types,
                 // Until the notation is known, an id in quotes must find its document too.
                 is_json: true,
                 is_sheet: context.separator.is_none(),
@@ -207,6 +210,20 @@ impl Sample {
         };
         matcher.add_kinds(&self.found.documents);
         Ok(matcher)
+    }
+}
+
+/// The kind to which inference would convert a column in an empty collection, and its name in `--types`.
+fn inferred(survey: &Survey, context: &Context<'_>) -> Option<(ElementType, &'static str)> {
+    let reading = survey.conclude(context, &mut Vec::new()).ok()?;
+    match reading.wanted.filter(|_| survey.declared.is_none())? {
+        Type::Number if survey.kind(&reading) == Type::Int.name() => {
+            Some((NUMBER, Type::Int.name()))
+        }
+        Type::Number => Some((NUMBER, Type::Double.name())),
+        Type::Bool => Some((ElementType::Boolean, Type::Bool.name())),
+        Type::Date => Some((ElementType::DateTime, Type::Date.name())),
+        _ => None,
     }
 }
 

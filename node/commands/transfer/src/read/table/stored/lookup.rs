@@ -24,7 +24,7 @@ pub(in crate::read::table) struct Pair {
     pub(in crate::read::table) number: u64,
     pub(in crate::read::table) record: Record,
     /// An error if the row fits several documents.
-    pub(super) stored: Result<Option<Arc<Document>>, Refusal>,
+    pub(in crate::read::table) stored: Result<Option<Arc<Document>>, Refusal>,
 }
 
 /// The rows that have been read ahead.
@@ -96,7 +96,7 @@ impl Pairs {
 }
 
 /// An encoding in which equal ids are equal.
-fn key(id: &Bson) -> Option<Vec<u8>> {
+pub(in crate::read::table) fn key(id: &Bson) -> Option<Vec<u8>> {
     encoded(RawBson::try_from(id.clone()).ok()?.as_raw_bson_ref()).ok()
 }
 

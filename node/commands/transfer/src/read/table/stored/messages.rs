@@ -108,3 +108,52 @@ pub(super) fn zone_differs(line: u64, field: &str, zone: &str) -> Message {
         zone
     )
 }
+
+pub(super) fn zone_unknown(line: u64, field: &str, value: &str, zone: &str) -> Message {
+    let (field, value) = (excerpt(field), excerpt(value));
+    message!(
+        "zone_unknown",
+        "line {line}: column {field:?} has {value:?}, which may be the stored date in another time zone than {zone}; name the file's time zone with --timezone",
+        line,
+        field,
+        value,
+        zone
+    )
+}
+
+pub(super) fn path_into_value(line: u64, field: &str) -> Message {
+    let field = excerpt(field);
+    message!(
+        "path_into_value",
+        "line {line}: column {field:?} leads into a stored value that is not an object; clear the cell, or import all columns with --conflict replace",
+        line,
+        field
+    )
+}
+
+pub(super) fn cells_changed(counts: &[String]) -> Message {
+    let counts = excerpts(counts).join(", ");
+    message!(
+        "cells_changed",
+        "changed cells of stored documents, by column: {counts}",
+        counts
+    )
+}
+
+pub(super) fn inference_overruled(types: &[String]) -> Message {
+    let types = types.join(",");
+    message!(
+        "inference_overruled",
+        "the types in the collection overrule the inferred ones; to convert these columns, use --types {types:?}",
+        types
+    )
+}
+
+pub(super) fn fields_dropped(fields: &[String]) -> Message {
+    let fields = excerpts(fields);
+    message!(
+        "fields_dropped",
+        "replacing removes the stored fields {fields:?}, which have no column; use --conflict merge to keep them",
+        fields
+    )
+}

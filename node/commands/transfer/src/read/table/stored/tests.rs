@@ -11,7 +11,9 @@ use rand::{Rng, SeedableRng};
 
 use super::kinds::{as_double, same_number};
 use crate::read::tests::{Flags, Imported};
-use crate::read::{Collection, Destination, Existing, Input, Page, Place, Refusal, inspect_for};
+use crate::read::{
+    Collection, Destination, Existing, Input, Page, Place, Refusal, Row, inspect_for,
+};
 use crate::write::tests::{NAMES, any_value, export, options, value};
 use crate::write::{self, Format, Precision};
 
@@ -67,11 +69,13 @@ fn import(
         Some(destination),
     )?;
     let decode = |bytes: Bytes| Document::from_reader(&*bytes).unwrap();
+    // What is written for the row: in a merge, its changes.
+    let written = |row: Row| row.changes.map_or(row.document, |changes| Ok(changes.set));
     Ok(Imported {
         findings: plan.findings().clone(),
         rows: plan
             .rows(Place::default())?
-            .map(|row| row.unwrap().document.map(decode))
+            .map(|row| written(row.unwrap()).map(decode))
             .collect(),
     })
 }
@@ -151,6 +155,16 @@ fn before_and_after(rng: &mut StdRng) -> (Vec<Document>, Vec<Document>) {
     (before, after)
 }
 
+fn set(document: &mut Document, path: &str, value: Bson) {
+    if let Some((name, rest)) = path.split_once('.') {
+        let mut nested = document.get_document(name).cloned().unwrap_or_default();
+        set(&mut nested, rest, value);
+        document.insert(name, nested);
+    } else {
+        document.insert(path, value);
+    }
+}
+
 #[test]
 fn an_edited_export_changes_exactly_the_edited_cells() {
     // This text has the types and the order of the fields.
@@ -189,9 +203,14 @@ fn an_edited_export_changes_exactly_the_edited_cells() {
                 .documents();
             assert_eq!(rows.len(), after.len(), "{context}");
             for (index, row) in rows.into_iter().enumerate() {
-                let kept = before.get(index).filter(|_| existing == Existing::Merge);
-                let mut written = kept.cloned().unwrap_or_default();
-                written.extend(row);
+                let mut written = row.clone();
+                if existing == Existing::Merge {
+                    let new = doc! {"_id": after[index].get("_id").unwrap()};
+                    written = before.get(index).cloned().unwrap_or(new);
+                    for (path, value) in row {
+                        set(&mut written, &path, value);
+                    }
+                }
                 assert_eq!(exact(&written), exact(&after[index]), "{context}");
             }
         }
@@ -355,11 +374,11 @@ fn the_conflict_mode_decides_about_fields_without_a_value() {
     let stored = [doc! {"_id": 1, "size": {"w": 1, "h": 2}, "n": 3, "pics": ["x"]}];
     let file = "_id,size.h,n\n1,5,\n";
     let merged = import(file, &stored, Existing::Merge, "").unwrap();
+    assert_eq!(merged.documents(), [doc! {"size.h": 5}]);
     assert_eq!(
-        merged.documents(),
-        [doc! {"_id": 1, "size": {"w": 1, "h": 5}}]
+        merged.notes(),
+        ["rows_matched", "cells_changed", "cells_empty"]
     );
-    assert_eq!(merged.notes(), ["rows_matched", "cells_empty"]);
     assert_eq!(
         replaced(file, &stored, ""),
         [doc! {"_id": 1, "size": {"h": 5}}]
@@ -436,4 +455,94 @@ fn times_that_were_saved_in_another_kind_of_file_need_a_decision() {
     )
     .unwrap_err();
     assert_eq!(refusal.code, "cell_reformatted");
+}
+
+#[track_caller]
+fn assert_noted(imported: &Imported, text: &str) {
+    let notes = &imported.findings.notes;
+    assert!(
+        notes.iter().any(|note| note.message.contains(text)),
+        "{notes:?}"
+    );
+}
+
+#[test]
+fn a_merge_sets_only_the_changed_paths() {
+    let stored = [doc! {"_id": "a", "s": {"h": 1, "w": 2, "sold": 3}, "n": 4}];
+    let file = "_id,s.h,s.w,n\na,1,2,4\na,5,,4\na,,6,4\na,1,,4\n";
+    for flags in ["", "--types n:int,s.h:int"] {
+        let merged = import(file, &stored, Existing::Merge, flags).unwrap();
+        assert_eq!(
+            merged.documents(),
+            [doc! {}, doc! {"s.h": 5}, doc! {"s.w": 6}, doc! {"s.h": 1}]
+        );
+        assert_noted(&merged, "by column: s.h: 1, s.w: 1");
+    }
+    let first = import("_id,s.h,s.w\na,5,\na,,6\n", &[], Existing::Merge, "").unwrap();
+    assert_eq!(first.documents(), [doc! {"s.h": "5"}, doc! {"s.w": "6"}]);
+}
+
+#[test]
+fn values_without_a_column_are_not_lost_silently() {
+    let stored = [doc! {"_id": "a", "_openid": "o", "s": "XL", "t": {"h": 1, "w": 2}}];
+    let imported = import("_id,t.h\na,3\n", &stored, Existing::Replace, "").unwrap();
+    assert_noted(&imported, r#"["_openid", "s", "t.w"]"#);
+    for flags in ["", "--types s.h:int"] {
+        let refusal = import("_id,s.h\na,3\n", &stored, Existing::Merge, flags).unwrap_err();
+        assert_eq!(refusal.code, "path_into_value");
+    }
+}
+
+#[test]
+fn inference_settles_several_types_and_says_where_it_is_overruled() {
+    let stored = [doc! {"_id": "a", "p": "1"}, doc! {"_id": "b", "p": 1}];
+    let imported = import(
+        "_id,p\na,1\nb,2\n",
+        &stored[..1],
+        Existing::Replace,
+        "--infer-types",
+    )
+    .unwrap();
+    assert_noted(&imported, "--types \"p:int\"");
+    assert_eq!(
+        replaced("_id,p\nc,2\n", &stored, "--infer-types"),
+        [doc! {"_id": "c", "p": 2}]
+    );
+}
+
+#[test]
+fn a_date_that_differs_by_an_offset_needs_a_named_zone() {
+    // No machine is 7 hours and 15 minutes ahead of UTC.
+    for (stored, text) in [
+        ("2024-03-05T06:00:00Z", "2024-03-05 13:15:00"),
+        ("2024-03-05T06:00:00Z", "2024-03-05 13:14:59"),
+        ("2024-03-05T06:00:07.123Z", "2024/3/5 13:15"),
+    ] {
+        let values = [date(stored)];
+        assert_eq!(cell(&values, text, ""), Err("zone_unknown"), "{text}");
+        assert_eq!(
+            cell(&values, text, "--timezone +07:15 --reformatted keep"),
+            Ok(date(stored))
+        );
+    }
+    let (values, moved) = ([date("2024-03-05T06:00:00Z")], "2024-03-05T14:00:00Z");
+    assert_eq!(cell(&values, moved, ""), Ok(date(moved)));
+    assert_eq!(
+        cell(&values, "2024-03-05 14:00", "--timezone UTC"),
+        Ok(date(moved))
+    );
+}
+
+#[test]
+fn text_beside_a_null_needs_no_json_quotes() {
+    let rows = |text: &str| {
+        [
+            doc! {"_id": "a", "p": Bson::Null},
+            doc! {"_id": "b", "p": text},
+        ]
+    };
+    for text in ["", "y", "12"] {
+        let file = format!("_id,p\na,null\nb,\"{text}\"\n");
+        assert_eq!(replaced(file, &rows("x"), ""), rows(text));
+    }
 }

@@ -31,7 +31,7 @@ export function ImportDialog({ collection, file: dropped, onClose }: ImportDialo
   const sourceOf = (file: File, conflict: Policy = 'reject'): Source => {
     // Without it, dates would be read in the time zone of the node.
     const timezone = Intl.DateTimeFormat().resolvedOptions().timeZone;
-    return { env, file, options: { collection, conflict, timezone } };
+    return { env, file, options: { collection, conflict, local_timezone: timezone } };
   };
   const [source, setSource] = useState(dropped && sourceOf(dropped));
   const policy = source?.options.conflict as Policy;

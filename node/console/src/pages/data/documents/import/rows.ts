@@ -1,4 +1,5 @@
 // The rows of a file as documents. A node reads the file with the importer that the CLI uses.
+import type { BsonDocument } from '@/api/types';
 import { parseJson } from '@/values/json';
 import { decode, type Value } from '@/values/value';
 import { type Problem, Refusal } from '../transfer/problem';
@@ -24,7 +25,24 @@ export interface Findings {
   notes: Problem[];
 }
 
-export interface Row {
+/** What a merge writes if the `_id` of a table's row exists. */
+interface Changes {
+  /** The changed cells by their paths. */
+  set?: BsonDocument;
+  /** Paths that must first become objects if they are still null. */
+  null_parents?: string[];
+}
+
+/** A row as the node sends it. */
+interface SentRow extends Changes {
+  row: number;
+  line: number | null;
+  document?: unknown;
+  error?: Problem;
+  text?: string;
+}
+
+export interface Row extends Changes {
   /** From 1; the header of a table does not count. */
   number: number;
   /** Where a row of a table starts. */
@@ -71,8 +89,8 @@ async function linesFrom(result: Blob, start: number): Promise<{ lines: string[]
 }
 
 function rowOf(text: string): Row {
-  const row = parseJson(text) as { row: number; line: number | null; document?: unknown; error?: Problem; text?: string };
+  const row = parseJson(text) as SentRow;
   const place = { number: row.row, line: row.line ?? undefined };
   if (row.error) return { ...place, text: row.text ?? '', problem: new Refusal(row.error) };
-  return { ...place, text, document: decode(row.document) };
+  return { ...row, ...place, text, document: decode(row.document) };
 }

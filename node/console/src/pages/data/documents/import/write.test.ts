@@ -75,6 +75,12 @@ test('or get the fields of the row', async () => {
   ]);
 });
 
+test('a row of a table sets only its changed paths', async () => {
+  const changed = rows({ _id: 'a', n: 'stale', s: { h: 'x' } }).map((row) => ({ ...row, set: { 's.h': 'x' } }));
+  await writeRows(target('merge'), changed);
+  expect(stored.get('a')).toEqual({ _id: 'a', n: 'old', kept: 'yes', 's.h': 'x' });
+});
+
 test('what concerns all rows ends the import', async () => {
   stored.set('b', {});
   const failing = vi.spyOn(stored, 'has').mockImplementation(() => {

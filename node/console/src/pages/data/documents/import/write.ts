@@ -114,6 +114,14 @@ async function writeOne(target: Target, one: Ready, isKnown: boolean): Promise<'
     await own.update({ collection, filter: { _id: encode(id) }, update: document, replace: true, upsert: true });
     return 'written';
   }
+  if (id && row.set && isKnown) {
+    const filter = { _id: encode(id) };
+    for (const path of row.null_parents ?? []) {
+      await own.update({ collection, filter: { ...filter, [path]: null }, update: { $set: { [path]: {} } } });
+    }
+    if (Object.keys(row.set).length) await own.update({ collection, filter, update: { $set: row.set }, upsert: true });
+    return 'written';
+  }
   if (id && policy === 'merge' && isKnown) {
     const fields = row.document?.type === 'object' ? row.document.fields.filter(([name]) => name !== '_id') : [];
     const odd = fields.find(([name]) => !canBeNamed([name]));

@@ -1,0 +1,186 @@
+//! Checks every cell before anything is written, and says what the import will change.
+
+use std::collections::{BTreeMap, BTreeSet, HashSet};
+
+use bson::{Bson, Document};
+
+use super::kinds::kind_of;
+use super::{Column, Matcher, Meaning, Pairs, messages};
+use crate::read::message::LISTED_MAX;
+use crate::read::table::changes::is_identical;
+use crate::read::table::record::Record;
+use crate::read::table::survey::Reading;
+use crate::read::table::{DataRecords, shape};
+use crate::read::{Existing, Findings, Message, Refusal};
+
+impl Matcher {
+    /// Refuses the table if a cell does not fit, and adds to `findings` what the import will do.
+    pub(in crate::read::table) fn check(
+        &self,
+        mut records: DataRecords,
+        readings: &[Reading],
+        findings: &mut Findings,
+    ) -> Result<(), Refusal> {
+        let (mut pairs, mut existing, mut new) = (Pairs::default(), 0, 0);
+        let (mut effects, mut dropped) = (Effects::default(), Dropped::new(&self.columns));
+        while let Some(pair) = pairs.next(&mut records, self)? {
+            if !shape::fits(&pair.record, readings.len()) {
+                continue;
+            }
+            let stored = pair.stored?;
+            let stored = stored.as_deref();
+            existing += u64::from(stored.is_some());
+            new += u64::from(stored.is_none());
+            self.check_row(&pair.record, stored, readings, &mut effects)?;
+            if let (Some(stored), Existing::Replace) = (stored, self.destination.existing) {
+                dropped.add(stored, &mut Vec::new());
+            }
+        }
+        let named = self.columns.iter().filter(|column| !column.name.is_empty());
+        for (shown, column) in findings.columns.iter_mut().zip(named) {
+            if column.is_typed() {
+                shown.kind = column.kinds.type_name();
+            }
+        }
+        let changed = effects
+            .changed
+            .0
+            .iter()
+            .map(|(name, cells)| format!("{name}: {cells}"));
+        let overruled = effects
+            .overruled
+            .iter()
+            .map(|(name, kind)| format!("{name}:{kind}"));
+        let notes = &mut findings.notes;
+        notes.push(messages::rows_matched(existing, new));
+        notes.extend(listing(changed, messages::cells_changed));
+        notes.extend(effects.restored.note(messages::cells_restored));
+        notes.extend(effects.cleared.note(messages::cells_empty));
+        notes.extend(listing(overruled, messages::inference_overruled));
+        notes.extend(listing(dropped.names, messages::fields_dropped));
+        Ok(())
+    }
+
+    fn check_row<'a>(
+        &'a self,
+        record: &Record,
+        stored: Option<&Document>,
+        readings: &[Reading],
+        effects: &mut Effects<'a>,
+    ) -> Result<(), Refusal> {
+        let existing = self.destination.existing;
+        let merges = existing == Existing::Merge;
+        for (index, column) in self.columns.iter().enumerate() {
+            let meaning = self.meaning(index, record, stored)?;
+            match meaning {
+                Meaning::Restored(_) => effects.restored.add(column),
+                Meaning::Cleared if merges => effects.cleared.add(column),
+                _ => {}
+            }
+            // A cell that is not of its declared type rejects only its row, later.
+            let Ok(value) = meaning.into_value(record.cell(column.index), &readings[column.index])
+            else {
+                continue;
+            };
+            if Some(index) == self.id || (merges && value.is_none()) {
+                continue;
+            }
+            if let (Some(value), Some((kind, name))) = (&value, column.inferred)
+                && *value != Bson::Null
+                && value.as_str() != Some("")
+                && kind_of(value) != kind
+            {
+                effects.overruled.insert(column.name.as_str(), name);
+            }
+            let Some(stored) = stored.filter(|_| existing != Existing::Keep) else {
+                continue;
+            };
+            if merges && column.leads_into_value(stored) {
+                return Err(messages::path_into_value(record.line, &column.name));
+            }
+            let old = column.value(stored);
+            let is_spread = value.is_none()
+                && matches!(old, Some(Bson::Document(_)))
+                && self.has_columns_below(column);
+            if !is_spread && !is_identical(value.as_ref(), old) {
+                effects.changed.add(column);
+            }
+        }
+        Ok(())
+    }
+
+    fn has_columns_below(&self, parent: &Column) -> bool {
+        self.columns.iter().any(|column| {
+            column.path.len() > parent.path.len() && column.path.starts_with(&parent.path)
+        })
+    }
+}
+
+fn listing(
+    entries: impl IntoIterator<Item = String>,
+    message: fn(&[String]) -> Message,
+) -> Option<Message> {
+    let entries: Vec<String> = entries.into_iter().collect();
+    (!entries.is_empty()).then(|| message(&entries))
+}
+
+/// What happens to the cells.
+#[derive(Default)]
+struct Effects<'a> {
+    changed: Tally<'a>,
+    restored: Tally<'a>,
+    cleared: Tally<'a>,
+    /// The inferred types of the columns that do not get them.
+    overruled: BTreeMap<&'a str, &'static str>,
+}
+
+/// The number of cells in each column that a note is about.
+#[derive(Default)]
+struct Tally<'a>(BTreeMap<&'a str, u64>);
+
+impl<'a> Tally<'a> {
+    fn add(&mut self, column: &'a Column) {
+        *self.0.entry(column.name.as_str()).or_default() += 1;
+    }
+
+    fn note(&self, message: fn(u64, &[String]) -> Message) -> Option<Message> {
+        let names: Vec<String> = self.0.keys().copied().map(str::to_owned).collect();
+        (!names.is_empty()).then(|| message(self.0.values().sum(), &names))
+    }
+}
+
+/// The stored fields that have no column.
+struct Dropped {
+    columns: HashSet<Vec<String>>,
+    parents: HashSet<Vec<String>>,
+    names: BTreeSet<String>,
+}
+
+impl Dropped {
+    fn new(columns: &[Column]) -> Self {
+        let paths = columns.iter().map(|column| &column.path);
+        Self {
+            columns: paths.clone().cloned().collect(),
+            parents: paths
+                .flat_map(|path| (1..path.len()).map(move |end| path[..end].to_vec()))
+                .collect(),
+            names: BTreeSet::new(),
+        }
+    }
+
+    fn add(&mut self, stored: &Document, path: &mut Vec<String>) {
+        for (name, value) in stored {
+            path.push(name.clone());
+            match value {
+                _ if self.columns.contains(path.as_slice()) || self.names.len() > LISTED_MAX => {}
+                Bson::Document(nested) if self.parents.contains(path.as_slice()) => {
+                    self.add(nested, path);
+                }
+                _ => {
+                    self.names.insert(path.join("."));
+                }
+            }
+            path.pop();
+        }
+    }
+}
