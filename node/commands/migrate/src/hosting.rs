@@ -244,8 +244,8 @@ pub(crate) fn step(tree: &Tree, layout: &Layout, sites: &[Site]) -> Option<Step>
         [site] if site.is_whole(layout) => {
             let (command, folder) = (site.command("")?, tree.display(""));
             text!(
-                "Build the site if it has a build step, and publish it with `{command}` in {folder}.",
-                "如果网站需要构建，请先构建，然后在 {folder} 中用 `{command}` 发布。"
+                "If the vendor hosted this site, run its build step, if any, and publish it with `{command}` in {folder}.",
+                "如果该网站原先托管在云开发，请先构建（如需要），然后在 {folder} 中用 `{command}` 发布。"
             )
         }
         _ => {
