@@ -14,7 +14,6 @@ pub(super) struct Variable {
 /// Why a value may not be the intended one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Doubt {
-    CommentRemoved,
     HashKept,
     QuoteKept,
     KeyCut,
@@ -33,10 +32,6 @@ impl Doubt {
     /// The note for the variable `name`. It omits the value, which may be a secret.
     pub(super) fn note(self, name: &str) -> String {
         let what = match self {
-            Self::CommentRemoved => say!(
-                "the text from ` # ` on is read as a comment",
-                "` # ` 及其后的内容被当作注释"
-            ),
             Self::HashKept => say!(
                 "the text from ` #` on is read as part of the value",
                 "` #` 及其后的内容被当作值的一部分"
@@ -130,24 +125,17 @@ fn closing_quote(body: &str, quote: char) -> Option<usize> {
         .or_else(|| in_line().find(precedes_hash))
 }
 
-/// Only a `#` that is a word by itself begins a comment.
+/// Without quotes, a comment cannot be distinguished from a part of the value, so it is kept and reported.
 fn unquoted(text: &str) -> Variable {
-    let is_gap = |next: Option<char>| next.is_none_or(char::is_whitespace);
-    let text = text.trim();
-    let hashes = text.match_indices('#').map(|(at, _)| at);
-    let mut hashes = hashes.filter(|at| is_gap(text[..*at].chars().next_back()));
-    let comment = hashes
-        .clone()
-        .find(|at| text != "#" && is_gap(text[at + 1..].chars().next()));
-    let value = text[..comment.unwrap_or(text.len())].trim_end();
+    let value = text.trim();
+    let mut later_words = value.split_whitespace().skip(1);
     let doubt = if value.starts_with(QUOTES) {
         Some(Doubt::QuoteKept)
     } else if value.starts_with("-----BEGIN") && !value.contains("-----END") {
         Some(Doubt::KeyCut)
-    } else if comment.is_some() {
-        Some(Doubt::CommentRemoved)
     } else {
-        hashes.any(|at| at > 0).then_some(Doubt::HashKept)
+        (value.starts_with("# ") || later_words.any(|word| word.starts_with('#')))
+            .then_some(Doubt::HashKept)
     };
     Variable {
         doubt,
@@ -157,7 +145,7 @@ fn unquoted(text: &str) -> Variable {
 
 #[cfg(test)]
 mod tests {
-    use super::Doubt::{CommentRemoved, HashKept, KeyCut, QuoteKept};
+    use super::Doubt::{HashKept, KeyCut, QuoteKept};
     use super::parse;
 
     #[test]
@@ -186,8 +174,8 @@ mod tests {
             ("A=pa#ss#", "pa#ss#", None),
             ("A=#fff", "#fff", None),
             ("A=#", "#", None),
-            ("A=abc # live key", "abc", Some(CommentRemoved)),
-            ("A= # unset", "", Some(CommentRemoved)),
+            ("A=abc # live key", "abc # live key", Some(HashKept)),
+            ("A= # unset", "# unset", Some(HashKept)),
             ("A=Shop #1", "Shop #1", Some(HashKept)),
             ("A=\"abc", "\"abc", Some(QuoteKept)),
             ("A='abc';", "'abc';", Some(QuoteKept)),
