@@ -21,6 +21,8 @@ pub(crate) struct Pace {
     /// So many calls left in so much time, up to `last`.
     calls: f64,
     time: Duration,
+    /// When a worker last began to load a function.
+    loaded: Option<Instant>,
 }
 
 impl Pace {
@@ -40,6 +42,17 @@ impl Pace {
         }
     }
 
+    /// A worker begins to load a function. The pace so far says little about the calls that will find it loaded.
+    pub(crate) fn loading(&mut self, now: Instant) {
+        *self = Self::default();
+        self.loaded = Some(now);
+    }
+
+    /// Whether a long wait may be due to a cold start, which ends by itself.
+    pub(crate) fn is_cold(&self, now: Instant) -> bool {
+        self.loaded.is_some_and(|loaded| now < loaded + BURST)
+    }
+
     /// The wait behind `waiting` calls, the first of which came at `oldest`.
     pub(crate) fn expected(
         &self,
@@ -56,7 +69,7 @@ impl Pace {
             now.saturating_duration_since(last).min(waited)
         });
         let time = self.time + pause;
-        if waited < BURST || time < MEASURED_MIN || self.calls < 1.0 {
+        if waited < BURST || time < MEASURED_MIN || self.calls < 1.0 || self.is_cold(now) {
             return waited;
         }
         time.mul_f64(waiting as f64 / self.calls)
@@ -103,6 +116,25 @@ mod tests {
     fn a_burst_and_a_cold_start_are_queued() {
         assert_eq!(simulate(1000, 1500, 8).0, 0);
         assert_eq!(simulate(20_000, 4000, 1).0, 0);
+    }
+
+    #[test]
+    fn loading_many_functions_is_not_taken_for_the_pace_of_calls() {
+        let (start, mut pace) = (Instant::now(), Pace::default());
+        // 100 calls arrive each second, and each of 100 functions takes 70 ms to load.
+        for loaded in 1..=100 {
+            let now = start + Duration::from_millis(70) * loaded;
+            assert!(pace.admits(6 * loaded as usize, Some(start), now));
+            pace.served(now, true);
+            pace.loading(now);
+            assert!(pace.is_cold(now) && !pace.is_cold(now + BURST));
+        }
+        // The worker is still loading what it has been sent.
+        let after = |ms: u64| start + Duration::from_millis(7000 + ms);
+        pace.served(after(0), true);
+        pace.served(after(1500), true);
+        assert!(pace.admits(600, Some(start + BURST), after(1500)));
+        assert!(!pace.admits(600, Some(start + BURST), after(3000)));
     }
 
     #[test]
