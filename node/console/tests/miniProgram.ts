@@ -20,7 +20,9 @@ export async function runInMiniProgram(client: string, code: string, phone: Phon
       const require = (path: string) => (path === './wx-cloud.js' ? module.exports : undefined);
       // Timers of the client must not keep the test's process alive.
       const later = (task: () => void, ms: number) => setTimeout(task, ms).unref();
-      const globals = { wx, require, console: { log, error, warn: error }, setTimeout: later, clearTimeout };
+      const every = (task: () => void, ms: number) => setInterval(task, ms).unref();
+      const timers = { setTimeout: later, clearTimeout, setInterval: every, clearInterval };
+      const globals = { wx, require, console: { log, error, warn: error }, ...timers };
       const context = createContext(globals);
       runInContext(`(module, exports) => {${client}\n}`, context)(module, module.exports);
       runInContext(code, context);
