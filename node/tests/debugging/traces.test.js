@@ -193,6 +193,8 @@ test('doctor lists the refusals of all nodes until they are fixed, and never off
   await cli('policy', 'set', "invoke.r-order=auth.loginType == 'WECHAT'", 'invoke.r-hook=true');
   await errorOf(phone.db.collection('r-goods').add({ data: {} }));
   assert.deepEqual(await listed(), ['create_collection  1', 'change_rules r-goods 1 write', 'keep_closed r-paid 1']);
+  await cli('db', 'collection', 'drop', 'r-likes', '--yes');
+  assert.equal((await listed())[0], 'create_collection r-likes 3 dropped');
 });
 
 test('a blocked connection is listed even if the function catches its error', async (t) => {

@@ -35,6 +35,8 @@ pub(super) struct Refused {
     pub(super) count: u32,
     /// Whether the function's rule admits no user, or it has triggers.
     pub(super) is_closed: bool,
+    /// Whether a collection of that name was dropped and can be restored.
+    pub(super) is_dropped: bool,
 }
 
 /// Who was refused, in rising order of how much that says about the owner's pages.
@@ -89,6 +91,7 @@ impl Refused {
             (fix::RULES, _) if span.message.ends_with("(ADMINONLY)") => "closed_collection",
             (fix::RULES | fix::FILE_RULES | fix::INVOKE_RULE, Who::Anybody) => "anonymous",
             (fix::RULES, _) if WRITES.iter().any(|verb| operation.starts_with(verb)) => "write",
+            (fix::CREATE_COLLECTION, _) if self.is_dropped => "dropped",
             (fix::CREATE_COLLECTION, Who::Server) => "server_only",
             _ => "",
         }
@@ -162,6 +165,7 @@ mod tests {
             latest,
             count,
             is_closed: false,
+            is_dropped: false,
         }
     }
 

@@ -7,6 +7,7 @@ use bson::doc;
 use yunbase_base::audit::record::{AuditRecord, ENV_AUDIT};
 use yunbase_base::call::{EndUser, Failure, LoginType, VISITOR_PREFIX};
 use yunbase_base::system_store::{Scope, unexpected};
+use yunbase_docdb_core::manage::{Dropped, dropped_area};
 use yunbase_docdb_core::op::{Op, OpReply};
 use yunbase_faas::{Deployed, Exposure};
 use yunbase_proto::Span;
@@ -47,6 +48,7 @@ impl TraceService {
         let names = refused_functions(spans.iter().map(|(span, _)| span));
         let deployed = self.deployed.deployed(scope, &names).await?;
         let collections = self.collections(scope).await?;
+        let dropped = self.dropped_collections(scope).await?;
         let rule_changes = self.rule_changes(scope, since_ms).await?;
         let policy = self.map.policy(&scope.env).unwrap_or_default();
         let mut unfixed = Vec::new();
@@ -86,6 +88,7 @@ impl TraceService {
             };
             if remains {
                 unfixed.push(Refused {
+                    is_dropped: dropped.contains(&span.subject),
                     latest: span,
                     count,
                     is_closed,
@@ -103,6 +106,15 @@ impl TraceService {
         };
         let names = documents.iter().filter_map(|one| one.get_str("name").ok());
         Ok(names.map(str::to_owned).collect())
+    }
+
+    /// The former names of the collections that can be restored.
+    async fn dropped_collections(&self, scope: &Scope) -> Result<HashSet<String>, Failure> {
+        let mut area = scope.clone();
+        area.env = dropped_area(&scope.env);
+        let stored = self.collections(&area).await?;
+        let dropped = stored.iter().filter_map(|name| Dropped::parse(name));
+        Ok(dropped.map(|one| one.name.to_owned()).collect())
     }
 
     /// When the rules of each collection were last set.
