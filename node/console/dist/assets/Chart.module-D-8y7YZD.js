@@ -1,0 +1,1 @@
+var e={chart:`_5xNuo_chart`,body:`_5xNuo_body`,plot:`_5xNuo_plot`,markers:`_5xNuo_markers`,plain:`_5xNuo_plain`,warn:`_5xNuo_warn`,danger:`_5xNuo_danger`};export{e as t};

@@ -1,1 +1,0 @@
-var e={chart:`_chart_cj160_1`,body:`_body_cj160_9`,plot:`_plot_cj160_20`,markers:`_markers_cj160_87`,plain:`_plain_cj160_92`,warn:`_warn_cj160_93`,danger:`_danger_cj160_94`};export{e as t};

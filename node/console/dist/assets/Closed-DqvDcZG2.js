@@ -1,1 +1,0 @@
-import{t as e}from"./lock-BqmYEkv1.js";import{t}from"./useTranslation-CoX693e3.js";import{t as n}from"./notes-BNf45fFd.js";import{a as r}from"./i18nInstance-DzrtCIcp.js";var i=r();function a({reason:r}){let{t:a}=t(`shell`);return i.jsx(n,{icon:e,title:a(`closed`),children:r})}export{a as t};

@@ -1,1 +1,0 @@
-var e={frame:`_frame_1ltfu_1`,host:`_host_1ltfu_18`,diff:`_diff_1ltfu_22`,titles:`_titles_1ltfu_26`};export{e as t};

@@ -1,0 +1,1 @@
+var e={frame:`_7cOLA_frame`,host:`_7cOLA_host`,diff:`_7cOLA_diff`,titles:`_7cOLA_titles`};export{e as t};

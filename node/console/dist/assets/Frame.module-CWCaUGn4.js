@@ -1,1 +1,0 @@
-var e={frame:`_frame_9m56j_1`,head:`_head_9m56j_8`,brand:`_brand_9m56j_20`,main:`_main_9m56j_29`,wide:`_wide_9m56j_30`,foot:`_foot_9m56j_53`,form:`_form_9m56j_59`,lead:`_lead_9m56j_64`,hint:`_hint_9m56j_69`,or:`_or_9m56j_75`,scan:`_scan_9m56j_90`,digits:`_digits_9m56j_106`,copy:`_copy_9m56j_111`,facts:`_facts_9m56j_119`,steps:`_steps_9m56j_137`};export{e as t};

@@ -1,0 +1,1 @@
+var e={frame:`_s3jBG_frame`,head:`_s3jBG_head`,brand:`_s3jBG_brand`,main:`_s3jBG_main`,wide:`_s3jBG_wide`,foot:`_s3jBG_foot`,form:`_s3jBG_form`,lead:`_s3jBG_lead`,hint:`_s3jBG_hint`,or:`_s3jBG_or`,scan:`_s3jBG_scan`,digits:`_s3jBG_digits`,copy:`_s3jBG_copy`,facts:`_s3jBG_facts`,steps:`_s3jBG_steps`};export{e as t};

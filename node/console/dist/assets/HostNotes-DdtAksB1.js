@@ -1,0 +1,1 @@
+export{t as default}from"./HostNotes-B6ZR8O_q.js";

@@ -1,0 +1,1 @@
+var e={form:`_HQ7g1_form`,fields:`_HQ7g1_fields`,hint:`_HQ7g1_hint`,choices:`_HQ7g1_choices`,part:`_HQ7g1_part`,disks:`_HQ7g1_disks`,sized:`_HQ7g1_sized`,jobError:`_HQ7g1_jobError`,badges:`_HQ7g1_badges`,whole:`_HQ7g1_whole`,why:`_HQ7g1_why`,steps:`_HQ7g1_steps`};export{e as t};

@@ -1,1 +1,0 @@
-var e={form:`_form_1ql9k_1`,fields:`_fields_1ql9k_7`,hint:`_hint_1ql9k_13`,choices:`_choices_1ql9k_19`,part:`_part_1ql9k_39`,disks:`_disks_1ql9k_48`,sized:`_sized_1ql9k_55`,jobError:`_jobError_1ql9k_59`,badges:`_badges_1ql9k_66`,whole:`_whole_1ql9k_73`,why:`_why_1ql9k_77`,steps:`_steps_1ql9k_84`};export{e as t};

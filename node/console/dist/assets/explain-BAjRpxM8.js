@@ -1,0 +1,1 @@
+export{t as ExplainPanel}from"./explain-KWLYXx_8.js";

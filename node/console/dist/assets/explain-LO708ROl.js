@@ -1,1 +1,0 @@
-export{t as ExplainPanel}from"./explain-DKt4_B6V.js";

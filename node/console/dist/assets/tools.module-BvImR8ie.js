@@ -1,0 +1,1 @@
+var e={tab:`_stXsO_tab`,lead:`_stXsO_lead`,hint:`_stXsO_hint`};export{e as t};

@@ -1,1 +1,0 @@
-var e={tab:`_tab_bguht_2`,lead:`_lead_bguht_10`,hint:`_hint_bguht_16`};export{e as t};

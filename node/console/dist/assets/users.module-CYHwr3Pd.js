@@ -1,0 +1,1 @@
+var e={list:`_BIhPW_list`,count:`_BIhPW_count`,search:`_BIhPW_search`,selects:`_BIhPW_selects`,name:`_BIhPW_name`,activity:`_BIhPW_activity`};export{e as t};

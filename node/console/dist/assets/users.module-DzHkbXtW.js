@@ -1,1 +1,0 @@
-var e={list:`_list_p35zd_1`,count:`_count_p35zd_9`,search:`_search_p35zd_16`,selects:`_selects_p35zd_21`,name:`_name_p35zd_27`,activity:`_activity_p35zd_32`};export{e as t};
