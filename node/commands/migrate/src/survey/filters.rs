@@ -1,8 +1,8 @@
 //! Turns the arguments of a request into the filters that the client would send, and lists the fields that it writes.
 //!
 //! A value that is known only at run time becomes the caller's openid. A rule that compares a field with the caller
-//! therefore refuses such a filter only if it would do so for every value. The exception is an openid that the page took
-//! from a document or a tapped element.
+//! therefore refuses such a filter only if it would do so for every value. The exception is an id that the page took
+//! from a document, a tapped element or its parameters.
 
 use bson::{Bson, Document, doc};
 
@@ -53,7 +53,7 @@ pub(super) struct Field {
     pub(super) path: String,
     /// Whether the value, or an element of it, is an openid.
     pub(super) has_openid: bool,
-    /// Whether it is compared with an openid that may be that of another user.
+    /// Whether it is compared with an id that need not be the user's own openid.
     pub(super) is_any_user: bool,
     pub(super) is_literal: bool,
     pub(super) is_list: bool,

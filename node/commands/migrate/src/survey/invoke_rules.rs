@@ -175,6 +175,7 @@ pub(super) fn choose(
             callers.called.known.contains(name) || ((may_be_called || is_web) && !is_only_callback);
         let is_needed = is_called || settings.serves_http;
         notices::report_members(sources, files, orders, is_needed, findings);
+        findings.extend(notices::unchecked_refund(sources, files, orders).map(|it| it.about(name)));
         let is_uncalled = !is_needed
             && !sources.layout.packages.is_empty()
             && ![SHARING_FUNCTION, phone_check::NAME].contains(&name);

@@ -1,4 +1,4 @@
-//! Finds the functions that receive payment notices, and the members that they read but no notice has.
+//! Finds the functions that receive payment notices, and the members that they misread or ignore.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -245,8 +245,45 @@ pub(super) fn report_members(
     }
 }
 
+/// Names a refund among `orders` if its callback, which consists of `files`, ignores the status.
+pub(super) fn unchecked_refund(
+    sources: &Sources<'_>,
+    files: &BTreeSet<FileId>,
+    orders: &[Site<'_>],
+) -> Option<Finding> {
+    let refund = orders.iter().find(|site| site.name() == "refund")?;
+    let scripts = files
+        .iter()
+        .filter_map(|file| sources.mentions.event_reads.get(file));
+    // `report_members` corrects the spelling, and `resultCode` in a callback that is only for refunds.
+    let names: BTreeSet<String> = scripts
+        .flat_map(|it| &it.members)
+        .map(|(name, _)| name.replace('_', "").to_ascii_lowercase())
+        .collect();
+    let is_for_refunds = orders.iter().all(|site| site.name() == "refund");
+    if names.contains("refundstatus")
+        || (is_for_refunds && (names.is_empty() || names.contains("resultcode")))
+    {
+        return None;
+    }
+    let may_tell_apart = ["outrefundno", "refundid", "resultcode", "tradestate"]
+        .iter()
+        .any(|name| names.contains(*name));
+    let task = if is_for_refunds || may_tell_apart {
+        Task::Check
+    } else {
+        Task::EditCode
+    };
+    let message = text!(
+        "this function receives refund notices and seems not to read `event.refundStatus`. They have `outTradeNo` and `transactionId` like a payment's, so a refunded order can become paid again, and they also report failed refunds. Treat an event with `refundStatus` as a refund, which succeeded only if that is `SUCCESS`",
+        "该云函数会收到退款通知，但似乎没有读取 `event.refundStatus`。退款通知与支付通知一样带有 `outTradeNo` 和 `transactionId`，已退款的订单可能因此变回已支付；退款失败时也会有通知。请把带有 `refundStatus` 的事件当作退款处理，且仅在其值为 `SUCCESS` 时视为成功"
+    );
+    Some(sources.finding(*refund, "payment", message).to(task))
+}
+
 #[cfg(test)]
 mod tests {
+    use crate::report::Task;
     use crate::testing::Project;
 
     fn advice(method: &str, callback: &str) -> Vec<String> {
@@ -300,6 +337,25 @@ mod tests {
         ] {
             let code = format!("const status = event.refundStatus; if ({condition}) done()");
             assert_eq!(advice("refund", &code).len(), count, "{condition}");
+        }
+    }
+
+    #[test]
+    fn a_callback_that_ignores_the_status_of_a_refund_is_reported() {
+        let order = "cloud.cloudPay.unifiedOrder({ functionName: 'till' })";
+        for (other, member, task) in [
+            (order, "transactionId", Some(Task::EditCode)),
+            (order, "returnCode", Some(Task::EditCode)),
+            (order, "outRefundNo", Some(Task::Check)),
+            (order, "refundStatus", None),
+            ("", "outTradeNo", Some(Task::Check)),
+        ] {
+            let code = format!(
+                "cloud.cloudPay.refund({{ functionName: 'till' }}); {other}; if (event.{member}) book()"
+            );
+            let report = Project::with(&[("cloudfunctions/till/index.js", &code)]).migrate();
+            let found = report.findings.into_iter().find(|it| it.kind == "payment");
+            assert_eq!(found.map(|it| it.task), task, "{code}");
         }
     }
 

@@ -40,8 +40,8 @@ const MAY_BE_SHARED: Text = Text::fixed(
     "没有建议的规则：从代码看不出用户之间能否互相查看文档。请照搬原来的安全规则；或者在不能互相查看时设为 PRIVATE，在所有用户都可以读取全部文档（包括其中的个人数据）时设为 READONLY。如果用户或员工需要修改他人的文档，两者都不适用，请编写自定义规则",
 );
 const SECRETS: Text = Text::fixed(
-    "no suggestion: these seem to hold passwords or keys, which every user could read if the rules were opened. Set PRIVATE, and move the requests that need other users' documents to a function",
-    "没有建议的规则：其中似乎有密码或密钥，一旦开放，所有用户都能读到。请设为 PRIVATE，并把需要访问其他用户文档的请求移到云函数中",
+    "no suggestion: these seem to hold passwords or keys, which every user could read if the rules were opened. Move the requests to a function before you go live, then set ADMINONLY. Until then, and under PRIVATE, users find only their own documents, so a page that takes an empty result for a first setup lets everybody in",
+    "没有建议的规则：其中似乎有密码或密钥，一旦开放，所有用户都能读到。请在上线前把这些请求移到云函数中，再设为 ADMINONLY。在此之前以及在 PRIVATE 下，用户只能查到自己的文档；如果页面把空结果当作首次设置，任何人都能进入",
 );
 const NO_OWNER: Text = Text::fixed(
     "no suggestion: the code does not show who may use these documents, or that they get an `_openid`, without which pages find none. Copy the old rules, or set ADMINWRITE if every user may list all of them, even those that no page shows",
@@ -123,7 +123,7 @@ fn check<'u>(uses: &'u Uses, rules: &Value) -> Option<Vec<(&'u Request, Verdict)
 /// `None` if no page uses the collection.
 pub(super) fn suggest(uses: &Uses, name: &str, is_seeded: bool) -> Option<WithoutRules> {
     let (file, line) = uses.place.clone()?;
-    let has_owner = uses.has_owner();
+    let (has_owner, has_secrets) = (uses.has_owner(), uses.has_secrets());
     let is_shown = uses.in_pages(|_| true)
         && !uses
             .requests
@@ -131,6 +131,8 @@ pub(super) fn suggest(uses: &Uses, name: &str, is_seeded: bool) -> Option<Withou
             .any(|it| it.side == Side::App && it.content.is_ambiguous);
     let is_acceptable = |(request, verdict): &(&Request, Verdict), rules: &Value| match request.side
     {
+        // A page that cannot see the stored password may offer to set one.
+        Side::App if request.method.reads() && has_secrets => *verdict == Verdict::Admitted,
         Side::App if request.method.reads() => *verdict <= Verdict::ById,
         // A mode refuses no write to the user's documents. Without an owner, no write works by default either.
         Side::App => *verdict <= Verdict::Limited || rules.is_string() || !has_owner,
@@ -144,7 +146,7 @@ pub(super) fn suggest(uses: &Uses, name: &str, is_seeded: bool) -> Option<Withou
     let (rules, reason, choices, verdicts) = checked.or_else(|| {
         let (reason, choices): (_, &[&str]) = match (is_shown, has_owner) {
             (false, _) => (NOT_SHOWN, &[]),
-            (true, true) if uses.has_secrets() => (SECRETS, &[PRIVATE]),
+            (true, _) if has_secrets => (SECRETS, &[]),
             (true, true) => (MAY_BE_SHARED, &[PRIVATE, "READONLY"]),
             (true, false) if uses.is_personal(name) => (PERSONAL, &[]),
             (true, false) => (NO_OWNER, &["ADMINWRITE"]),

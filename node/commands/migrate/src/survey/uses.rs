@@ -173,17 +173,14 @@ impl Uses {
         copies.map(|it| it.path.as_str()).chain([OWNER]).collect()
     }
 
-    /// The fields that name the users who read a document.
+    /// The fields that name the users who read a document. A name such as `userId` does not show that a field holds an openid.
     pub(super) fn readers(&self) -> BTreeSet<&str> {
         let mut owners = self.owners();
         let filters = self
             .filters()
             .filter(|it| !it.is_any_user)
             .map(|it| it.path.as_str());
-        let readers = filters.filter(|path| {
-            owners.contains(path)
-                || (is_person_field(path) && self.added().any(|it| it.path == *path))
-        });
+        let readers = filters.filter(|path| owners.contains(path));
         let mut readers: BTreeSet<&str> = readers.collect();
         if self.has_owner() {
             readers.insert(OWNER);

@@ -34,6 +34,10 @@ impl<'f> Tracer<'f> {
                     object.rest.filter(|_| !object.written.contains(&name))
                 }
                 Source::Value(value) => Some(value),
+                Source::PageInput => {
+                    found.push(*term);
+                    None
+                }
                 _ => Some(Value::Unknown),
             };
             found.extend(rest.map(|rest| Term::of(flow.derived(rest, name), None)));

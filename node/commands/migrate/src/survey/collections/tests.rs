@@ -166,9 +166,9 @@ fn documents_that_are_tied_to_an_openid_get_a_custom_rule() {
     }
     let own = "doc._openid == auth.openid";
     for (filter, read) in [
-        ("{ to: me }", format!("{own} || doc.to == auth.openid")),
+        ("{ to: openid }", format!("{own} || doc.to == auth.openid")),
         (
-            "_.or([{ to: me }, { from: me }])",
+            "_.or([{ to: openid }, { from: openid }])",
             format!("{own} || doc.from == auth.openid || doc.to == auth.openid"),
         ),
     ] {

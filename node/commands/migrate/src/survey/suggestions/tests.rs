@@ -150,10 +150,59 @@ fn a_read_that_may_need_the_documents_of_others_leaves_the_choice_to_the_owner()
 }
 
 #[test]
-fn no_edit_is_offered_that_publishes_passwords() {
-    let page = "const c = db.collection('c'); c.add({ data: { password } }); c.get()";
-    let report = project(page, "").migrate();
-    assert_eq!(report.without_rules[0].choices, ["PRIVATE"]);
+fn no_edit_is_offered_that_publishes_a_password_or_hides_it_from_its_check() {
+    for read in ["c.get()", "c.doc('lock').get()"] {
+        let page =
+            format!("const c = db.collection('c'); c.add({{ data: {{ password }} }}); {read}");
+        let report = project(&page, "").migrate();
+        assert!(
+            report.edits.iter().all(|it| it.edit.name() != "c"),
+            "{read}"
+        );
+        assert!(report.without_rules[0].reason.contains("lets everybody in"));
+    }
+}
+
+#[test]
+fn an_openid_from_the_parameters_of_a_page_may_be_that_of_another_user() {
+    let rules = |code: &str| {
+        let page = format!("const c = db.collection('posts'), by = (_openid, tag) => c.where({{ _openid, tag }}).get()
+            c.add({{ data }}); {code}");
+        advice(&page, "").remove(0).0
+    };
+    for code in [
+        "Page({ onLoad(options) { by(options.openid) } })",
+        "Page({ onLoad: function ({ id }) { by(id || getApp().globalData.openid) } })",
+        "Page({ data: {}, onLoad(o) { this.setData({ openid: o.id }) }, onShow() { by(this.data.openid) } })",
+        "Page({ onLoad(o) { by(JSON.parse(decodeURIComponent(o.author)).openid) } })",
+        "Page({ onShow() { by(this.options.openid) } })",
+        "onLoad((o) => by(o.openid))",
+        "by(useRouter().params.openid)",
+        "by(wx.getLaunchOptionsSync().query.inviter)",
+    ] {
+        assert_eq!(rules(code), Value::Null, "{code}");
+    }
+    for code in [
+        "Page({ onLoad(options) { by(getApp().globalData.openid, options.tag) } })",
+        "const list = (options) => by(options.openid); list({ openid })",
+    ] {
+        assert_eq!(rules(code), "PRIVATE", "{code}");
+    }
+}
+
+#[test]
+fn a_field_names_its_user_only_if_it_is_seen_to_hold_an_openid() {
+    for (compared, stored, is_suggested) in [
+        ("me", "OPENID", true),
+        ("me", "event.id", false),
+        ("account._id", "row._id", false),
+        ("account._id", "row._id || OPENID", false),
+    ] {
+        let page = format!("db.collection('c').where({{ userId: {compared} }}).get()");
+        let function = format!("db.collection('c').add({{ data: {{ userId: {stored} }} }})");
+        let (rules, _) = advice(&page, &function).remove(0);
+        assert_eq!(!rules.is_null(), is_suggested, "{compared} {stored}");
+    }
 }
 
 #[test]
