@@ -19,9 +19,10 @@ use crate::script::{self, Script, range};
 /// The `cloud.openapi` methods that a node knows without configuration, each as the first word of a line.
 const OPENAPI_METHODS: &str = include_str!("../../../../services/wechat/src/openapi/methods.txt");
 
+const FILE_HOST: &str = ".tcb.qcloud.la";
 const VENDOR_HOSTS: [&str; 5] = [
     ".tcloudbasegateway.com",
-    ".tcb.qcloud.la",
+    FILE_HOST,
     ".tcloudbaseapp.com",
     ".tcloudbase.com",
     "api.weixin.qq.com/tcb/",
@@ -53,17 +54,23 @@ pub(super) fn is_host_test(call: &CallExpression<'_>) -> bool {
 
 /// Reports addresses that stop working when the old environment is closed. `text` starts at `offset` in its file.
 pub(super) fn vendor_urls(text: &str, offset: usize, report: &mut Reporter<'_>) {
-    for (at, _) in VENDOR_HOSTS
+    for (at, host) in VENDOR_HOSTS
         .iter()
         .flat_map(|host| text.match_indices(host))
         .filter(|&(at, host)| {
             !text[at + host.len()..].starts_with(BADGE_PATH) && !text[..at].ends_with(EXAMPLE_HOST)
         })
     {
-        let message = text!(
-            "this URL is served by the old environment; replace it with a cloud:// id or a yunbase URL",
-            "该 URL 由旧环境提供；请改为 cloud:// 文件 ID 或 yunbase 的 URL"
-        );
+        let message = match host {
+            FILE_HOST => text!(
+                "this URL is served by the old environment; replace it with a cloud:// id or a yunbase URL",
+                "该 URL 由旧环境提供；请改为 cloud:// 文件 ID 或 yunbase 的 URL"
+            ),
+            _ => text!(
+                "this URL is served by the old environment; replace it with a yunbase URL, or remove it if the app does not use it",
+                "该 URL 由旧环境提供；请改为 yunbase 的 URL，应用用不到时可以删除"
+            ),
+        };
         report.add(offset + at, "vendor-url", message);
     }
 }

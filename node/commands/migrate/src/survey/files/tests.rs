@@ -30,6 +30,16 @@ fn site(code: &str) -> Project {
 }
 
 #[test]
+fn only_the_url_of_a_stored_file_can_become_an_id() {
+    for (host, is_file) in [("tcb.qcloud.la", true), ("tcloudbaseapp.com", false)] {
+        let report = site(&format!("fetch('https://old.{host}/a')")).migrate();
+        let report = report.to_string();
+        assert!(report.contains("served by the old environment"), "{report}");
+        assert_eq!(report.contains("with a cloud:// id"), is_file, "{report}");
+    }
+}
+
+#[test]
 fn uploads_are_reported_until_files_have_rules() {
     let project = Project::with(&[
         ("a.js", &format!("wx.uploadFile({{ url }})\n{UPLOAD}")),
