@@ -209,6 +209,12 @@ pub(super) fn inspect(
             surveys[column].forget_types();
         }
         plan.matcher = Some(Arc::new(matcher));
+    } else if plan.merges
+        && context.separator.is_some()
+        && !options.infer_types
+        && surveys.iter().all(|survey| survey.declared.is_none())
+    {
+        findings.notes.push(messages::types_unknown());
     }
     plan.readings = readings(&surveys, &context, findings)?;
     if let Some(matcher) = &plan.matcher {

@@ -289,6 +289,11 @@ pub(super) fn title_skipped(line: u64) -> Message {
     )
 }
 
+pub(super) fn types_unknown() -> Message {
+    let text = "the collection has no documents to take types from, so numbers are stored as text; use the --types that the export printed, or --infer-types";
+    Message::new("types_unknown", text.to_owned())
+}
+
 pub(super) fn header_has_values(line: u64) -> Message {
     message!(
         "header_has_values",

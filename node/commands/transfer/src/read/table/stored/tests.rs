@@ -410,6 +410,23 @@ fn declared_and_new_columns_are_read_as_in_an_empty_collection() {
 }
 
 #[test]
+fn a_merge_into_an_empty_collection_says_that_numbers_become_text() {
+    for (flags, has_note) in [
+        ("", true),
+        ("--infer-types", false),
+        ("--types n:int", false),
+    ] {
+        let imported = import("_id,n\na,1\n", &[], Existing::Merge, flags).unwrap();
+        let mut notes = imported.findings.notes.iter();
+        assert_eq!(
+            notes.any(|note| note.code == "types_unknown"),
+            has_note,
+            "{flags}"
+        );
+    }
+}
+
+#[test]
 fn rare_fields_and_large_documents_are_found() {
     let mut stored: Vec<Document> = (0..1001).map(|id: i32| doc! {"_id": id}).collect();
     stored[1000].insert("rare", 1);
