@@ -136,7 +136,7 @@ impl DoctorService {
             if access.allows(Action::SchemaView, Place::Environment(env)) {
                 let policy = self.map.policy(env).unwrap_or_default();
                 let mut issues = environment::of_policy(env, &policy);
-                issues.extend(environment::of_rules(&self.environments, env).await?);
+                issues.extend(environment::of_rules(&self.environments, env, &policy).await?);
                 issues.extend(
                     environment::of_browser_keys(&self.environments, &self.map, env).await?,
                 );

@@ -1,14 +1,20 @@
 //! Checks of one environment: what its policy and its rules leave open.
 
+use std::collections::BTreeMap;
+
 use bson::RawDocumentBuf;
 use yunbase_auth::publishable::BROWSER_KEYS;
-use yunbase_base::call::{Failure, KeyDirectory, is_system};
+use yunbase_base::call::{EndUser, Failure, KeyDirectory, LoginType, is_system};
+use yunbase_base::clock::now_ms;
 use yunbase_base::collections::FILES;
 use yunbase_base::policy::{INVOKE_DEFAULT, INVOKE_TRIGGERED, Policy, Preset, UNLIMITED, names};
 use yunbase_base::state::ERASURES;
 use yunbase_base::system_store::{Scope, SystemStore, unexpected};
 use yunbase_docdb_core::op::{Op, OpReply};
 use yunbase_rules::access::Permission;
+use yunbase_rules::ast::Expression;
+use yunbase_rules::condition::Condition;
+use yunbase_rules::fold::{self, Data, Fetched, Subject};
 use yunbase_rules::{Action, Rules};
 
 use yunbase_cluster::node_report::Issue;
@@ -120,8 +126,32 @@ pub(super) async fn of_erasures(store: &SystemStore, env: &str) -> Result<Vec<Is
     Ok(issues.collect())
 }
 
+/// Whether `rule` holds for a new anonymous user and every document, as `auth != null` does.
+fn admits_anonymous_users(rule: &Expression) -> bool {
+    let user = EndUser {
+        uid: "a new user".to_owned(),
+        openid: "a new user".to_owned(),
+        login_type: LoginType::Anonymous,
+        session: String::new(),
+    };
+    let scope = fold::Scope {
+        user: &user,
+        now_ms: now_ms(),
+        data: Data::Nothing,
+        subject: Subject::Fixed(&BTreeMap::new()),
+        fetched: &Fetched::new(),
+    };
+    // A rule that tests the written values restricts what can be changed.
+    !rule.source.contains("request.data")
+        && matches!(fold::fold(rule, &scope), Ok(Condition::Always))
+}
+
 /// Reports the collections in which every user may change or delete the documents of others.
-pub(super) async fn of_rules(store: &SystemStore, env: &str) -> Result<Vec<Issue>, Failure> {
+pub(super) async fn of_rules(
+    store: &SystemStore,
+    env: &str,
+    policy: &Policy,
+) -> Result<Vec<Issue>, Failure> {
     let scope = Scope {
         env: env.to_owned(),
         request_id: "doctor".to_owned(),
@@ -144,7 +174,12 @@ pub(super) async fn of_rules(store: &SystemStore, env: &str) -> Result<Vec<Issue
             let actions = [Action::Update, Action::Delete];
             actions
                 .iter()
-                .any(|action| rules.permission(*action) == Permission::Everyone)
+                .any(|action| match rules.permission(*action) {
+                    Permission::When(rule) => {
+                        policy.allows(names::ANONYMOUS) && admits_anonymous_users(rule)
+                    }
+                    permission => permission == Permission::Everyone,
+                })
         };
         if rules.is_some_and(is_open) {
             let problem = format!("every user can change or delete everything in `{name}`");
@@ -213,6 +248,8 @@ mod tests {
         };
         for (name, rule) in [
             ("open", rawdoc! { "write": true }),
+            ("signed", rawdoc! { "write": "auth != null" }),
+            ("own", rawdoc! { "write": "doc._openid == auth.openid" }),
             ("inbox", rawdoc! { "create": true }),
         ] {
             let collection = name.to_owned();
@@ -223,8 +260,12 @@ mod tests {
             let set = store.run(&scope, Op::SetAccess { collection, access });
             set.await.unwrap();
         }
-        let issues = of_rules(&store, ENV).await.unwrap();
-        let subjects: Vec<&str> = issues.iter().map(|issue| &*issue.subject).collect();
-        assert_eq!(subjects, ["open"]);
+        for (anonymous, expected) in [("true", "open signed"), ("false", "open")] {
+            let mut policy = Policy::default();
+            policy.set(names::ANONYMOUS, anonymous).unwrap();
+            let issues = of_rules(&store, ENV, &policy).await.unwrap();
+            let subjects: Vec<&str> = issues.iter().map(|issue| &*issue.subject).collect();
+            assert_eq!(subjects.join(" "), expected);
+        }
     }
 }
