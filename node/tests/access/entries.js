@@ -54,7 +54,8 @@ const routes = () => SERVER.flatMap((folder) => filesIn(folder, '.rs')).flatMap(
   return [...text.matchAll(/\.route\(\s*(?!\s|&?scope\b|\w*\))([^,]+),/g)].flatMap(([, argument]) => pathsOf(file, argument));
 });
 
-const ACTION = /"((?:auth|database|functions|storage|wx)\.[\w.]+)"/g;
+/** The name of a span in a trace has the same form, but no client can request it. */
+const ACTION = /(?<!trace_denial\()"((?:auth|database|functions|storage|wx)\.[\w.]+)"/g;
 /** The files that name the calls of a REST route, in a `match` over all of them. */
 const REST_FILES = { '/v1/database': ['rest/route.rs'], '/v1/storages': ['storage/rest.rs', 'storage/bucket/route.rs'] };
 
