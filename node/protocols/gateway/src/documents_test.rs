@@ -319,7 +319,7 @@ async fn a_write_is_refused_if_only_an_empty_alternative_makes_it_match_everythi
             json!({"$or": [{"$and": [{}, {"no": 8}]}, {"no": 9}]}),
             false,
         ),
-        (json!({"$and": [{}, {}]}), false),
+        (json!({"$and": [{}, {"no": 9}]}), false),
         (json!({}), false),
     ] {
         for (action, is_write) in [
@@ -335,5 +335,17 @@ async fn a_write_is_refused_if_only_an_empty_alternative_makes_it_match_everythi
             let code = (is_refused && is_write).then_some("INVALID_PARAM");
             assert_eq!(answer["code"].as_str(), code, "{action} {query}: {answer}");
         }
+    }
+}
+
+#[tokio::test]
+async fn optional_filters_that_are_all_absent_update_everything_but_remove_nothing() {
+    let node = node();
+    for (action, code) in [
+        ("modifyDocument", None),
+        ("removeDocument", Some("INVALID_PARAM")),
+    ] {
+        let body = json!({"action": format!("database.{action}"), "collectionName": "c", "query": {"$and": [{}, {}]}, "multi": true, "data": {"$set": {"a": 1}}});
+        assert_eq!(act(&node, body).await["code"].as_str(), code, "{action}");
     }
 }

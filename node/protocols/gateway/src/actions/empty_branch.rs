@@ -1,4 +1,4 @@
-//! Refuses a write that reaches every document only because an alternative of its filter is empty.
+//! Refuses a write that reaches every document only because a branch of its filter is empty.
 //!
 //! The official SDKs drop undefined values, so they send `_.or([{no: undefined}, {no: 9}])` as `{$or: [{}, {no: 9}]}`.
 
@@ -11,6 +11,7 @@ use yunbase_docdb_core::op::Op;
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Scope {
     All,
+    AllByEmptyConditions,
     AllByEmptyBranch,
     Restricted,
 }
@@ -21,14 +22,17 @@ pub(super) fn check(op: &Op) -> Result<(), Failure> {
         Op::Remove { filter, .. } => filter,
         _ => return Ok(()),
     };
-    if scope(filter) != Scope::AllByEmptyBranch {
-        return Ok(());
-    }
-    Err(Failure::new(
-        ErrorCode::InvalidParam,
-        "the write would match all documents, because an alternative of `or` is empty or has only undefined values; omit that alternative",
-        Retry::Never,
-    ))
+    let message = match (scope(filter), op) {
+        (Scope::AllByEmptyBranch, _) => {
+            "the write would match all documents, because an alternative of `or` is empty or has only undefined values; omit that alternative"
+        }
+        // An update with optional filters may well be meant for all documents.
+        (Scope::AllByEmptyConditions, Op::Remove { .. }) => {
+            "the removal would match all documents, because every condition of `and` is empty or has only undefined values; to remove them all, use `where({_id: _.exists(true)})`"
+        }
+        _ => return Ok(()),
+    };
+    Err(Failure::new(ErrorCode::InvalidParam, message, Retry::Never))
 }
 
 /// The parser of the request has limited the depth.
@@ -40,7 +44,7 @@ fn scope(filter: &RawDocument) -> Scope {
         let mut branches = (branches.into_iter().flatten())
             .map(|branch| branch.as_document().map_or(Scope::Restricted, scope));
         match name.as_str() {
-            "$and" => branches.max().unwrap_or(Scope::All),
+            "$and" => branches.fold(Scope::AllByEmptyConditions, Ord::max),
             "$or" if branches.any(|branch| branch != Scope::Restricted) => Scope::AllByEmptyBranch,
             _ => Scope::Restricted,
         }
