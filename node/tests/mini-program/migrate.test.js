@@ -161,9 +161,9 @@ test('the suggested rules show users their own documents and no others', async (
     'app.js': "wx.cloud.init({ env: 'demo' });\nApp({});",
     'index.wxml': '<view/>',
     'index.js': `const db = wx.cloud.database();
-      Page({ use(me, to, from) {
+      Page({ use(me, friend, from) {
         db.collection('orders').where({ buyer: me }).get();
-        db.collection('mail').add({ data: { from, to } });
+        db.collection('mail').add({ data: { from, to: friend.openid } });
         db.collection('mail').where({ to: me }).get();
       } });`,
     'cloudfunctions/buy/index.js': `exports.main = async ({ phone }) => {
