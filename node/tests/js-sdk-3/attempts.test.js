@@ -105,7 +105,9 @@ test('RU02 attempt: a query without the condition of the rule', async () => {
       const { body } = await attempt;
       // A pipeline that names one document gets what may be seen of it: nothing.
       const nothing = at === 3 && query._id && body.list?.length === 0;
-      assert.ok(nothing || DENIED.includes(body.code), `${at} ${JSON.stringify(query)}: ${JSON.stringify(body)}`);
+      // Such a write is refused before the rules see it.
+      const hasEmptyBranch = body.code === 'INVALID_PARAM' && /alternative of `or` is empty/.test(body.message);
+      assert.ok(nothing || hasEmptyBranch || DENIED.includes(body.code), `${at} ${JSON.stringify(query)}: ${JSON.stringify(body)}`);
     }
   }
   assert.equal((await find(bob, name, { _openid: '{openid}' })).body.list.length, 1);
