@@ -74,6 +74,20 @@ test('a run takes the gate rows part by part, counts the others, and also works 
   assert.match(run('--full', { FAIL: '^unshare' }).calls, /--release.*& test\(slow\).*b\.test\.js/s);
 });
 
+test('--binary replaces the release build, and --resume notices another binary', (t) => {
+  const { at, run, write } = project(t);
+  const words = '--full --only chaos,js/a.test.js --binary';
+  const binary = at('.cache/shipped');
+  write('.cache/shipped', '#!/bin/sh\necho "shipped $*" >>"$CALLS"\n', 0o755);
+  const { status, calls, stderr } = run(`${words} ${path.relative('.', binary)}`);
+  assert.equal(status, 0, stderr);
+  assert.match(calls, /suite --only set:pause.*shipped dev --nodes 3/s);
+  assert.doesNotMatch(calls, /--release/);
+  fs.appendFileSync(binary, '\n');
+  assert.match(run(`${words} ${binary} --resume`).stdout, /^passed with an earlier binary or source: chaos/m);
+  assert.match(run(words).stderr, /--binary needs the path/);
+});
+
 test('a failure stops the run, only --resume remembers it, and the selection never changes', (t) => {
   const { commit, run } = project(t);
   const listed = run('--list').stdout;
