@@ -261,6 +261,8 @@ async function moveToServer({ url, env, secretId, secretKey }) {
 
 async function main() {
   try {
+    // The checks read messages, which follow the system's language.
+    process.env.LANGUAGE = 'en';
     // For the stand-in of a phone.
     fs.writeFileSync(path.join(work, 'package.json'), '{}');
     execSync('npm install --ignore-scripts --loglevel=error ws@8.18.3', { cwd: work });
