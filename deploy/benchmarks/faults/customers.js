@@ -128,6 +128,8 @@ class Customers {
     const item = db.collection('items').where({ _id: 'tea' });
     if (kind === 'order') {
       assert.deepEqual((await wx.cloud.callFunction({ name: 'order', data: { batch: this.batch, number, workMs } })).result, { number, openid });
+    } else if (kind === 'write') {
+      await db.collection('notes').add({ data: { batch: this.batch, number } });
     } else if (kind === 'upload') {
       assert.ok((await wx.cloud.uploadFile({ cloudPath: `${this.batch}/${number}`, filePath: wx.phone.tempFile(randomBytes(UPLOAD_BYTES)) })).fileID);
     } else if (kind === 'watch') {
@@ -151,7 +153,8 @@ class Customers {
     const call = { kind, number: this.calls.length, openid: phone.openid, dueAt, endedAt: Infinity, workMs };
     this.calls.push(call);
     const outcome = this.#act(kind, phone, call.number, workMs).catch((error) => `${error.errMsg ?? error.message} ${error.requestID ?? ''}`.trim());
-    this.#pending.push(Promise.race([outcome, sleep(CALL_TIMEOUT_MS, 'the call never ended')]).then((error) => Object.assign(call, { error, endedAt: Date.now() })));
+    const timeout = sleep(CALL_TIMEOUT_MS, 'the call never ended', { ref: false });
+    this.#pending.push(Promise.race([outcome, timeout]).then((error) => Object.assign(call, { error, endedAt: Date.now() })));
   }
 
   /**
@@ -159,10 +162,10 @@ class Customers {
    * @param {number} rate
    * @param {AbortSignal} end
    */
-  async visit(rate, end) {
+  async visit(rate, end, mix = MIX) {
     for (let turn = 0, dueAt = Date.now() + randomInt(1000); !end.aborted; turn++, dueAt += 1000 / rate) {
-      await sleep(Math.max(0, dueAt - Date.now()));
-      this.send(MIX[turn % MIX.length], Math.round(dueAt));
+      if (dueAt > Date.now()) await sleep(dueAt - Date.now());
+      this.send(mix[turn % mix.length], Math.round(dueAt));
     }
     await Promise.all(this.#pending);
     const placed = this.calls.filter(({ kind, error }) => kind === 'order' && !error);

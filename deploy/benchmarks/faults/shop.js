@@ -161,4 +161,4 @@ class Shop {
   }
 }
 
-module.exports = { APPID, ENV, Shop };
+module.exports = { APPID, ENV, ORDER_FUNCTION, Shop };
