@@ -30,6 +30,15 @@ start_yunbase() {
   read -ra pids <<<"$(dev_pids "$dev")"
 }
 
+# Sets the policy that `yunbase setup` gives an app: use_production [shared_workers (true)]
+use_production() {
+  local settings=("shared_workers=${1:-true}" trace_payloads=false)
+  # Release 0.4.0 lacks this setting.
+  [[ $("$yunbase" policy show --target "$dev") != *auto_indexes* ]] || settings+=(auto_indexes=true)
+  "$yunbase" policy preset production --target "$dev" >/dev/null
+  "$yunbase" policy set "${settings[@]}" --target "$dev" >/dev/null
+}
+
 # Starts a new cluster with the settings that `yunbase setup` gives a machine of 2 GiB, and notes them for the caption.
 # A larger cache is added to the memory budget: start_small_servers <nodes> [database cache in MiB] [shared_workers (true)]
 start_small_servers() {
@@ -40,8 +49,8 @@ start_small_servers() {
     caches="a database cache of $2 MiB"
   fi
   start_yunbase "$1"
-  "$yunbase" policy set "shared_workers=$shared" --target "$dev" >/dev/null
-  note settings "\"a memory budget of $YUNBASE_TOTAL_MEMORY_MIB MiB, $caches and \`shared_workers=$shared\`\""
+  use_production "$shared"
+  note settings "\"a memory budget of $YUNBASE_TOTAL_MEMORY_MIB MiB, $caches, the \`production\` policy and \`shared_workers=$shared\`\""
 }
 
 stop_yunbase() { "$yunbase" dev stop --dir "$dev" >/dev/null 2>&1 || true; }
@@ -107,11 +116,13 @@ time_writes() {
   rm "$work"/plain?
 }
 
-# Saves the result and prints the suite's tables.
+# Saves the result and prints the suite's tables. Then fails if load/generator.js got a wrong response.
 finish() {
-  note version "\"$("$yunbase" --version)\""
+  local failed
+  failed=$(grep '"first_failure"' "$results" || true)
   note seconds "$(node -p "$seconds")"
-  node "$benchmarks/report/main.js" save "${BENCH_OUT:-$work}" "$(basename "$0" .sh)" <"$results"
+  node "$benchmarks/report/main.js" save "${BENCH_OUT:-$work}" "$(basename "$0" .sh)" "$yunbase" <"$results"
   rm "$results"
   printf 'load average at the end: %s\n' "$(cut -d' ' -f1-3 /proc/loadavg)"
+  [[ ! $failed ]] || fail "these runs had failed requests: $failed"
 }

@@ -12,14 +12,16 @@ common=(--dev "$dev" --file "$work/orders.bson" --yunbase "$yunbase" --rounds 1 
 for shared in true false; do
   say "functions with shared_workers=$shared"
   start_yunbase 3
-  "$yunbase" policy set "shared_workers=$shared" --target "$dev"
+  use_production "$shared"
   "$yunbase" deploy "$benchmarks/shop/functions" --target "$dev"
   node "$benchmarks/load/apps.js" "${common[@]}" --rounds 2
 done
 
 say "documents and files"
 start_yunbase 3
-node "$benchmarks/load/orders.js" "${common[@]}" --orders 50000 --end-user yes
+use_production
+node "$benchmarks/load/orders.js" "${common[@]}" --orders 50000
+"$yunbase" policy preset open --target "$dev"
 for workload in insert read query ycsb-a txn watch small-files invoke; do
   bench "$workload" --clients 16 --records 2000 "${timing[@]}"
 done

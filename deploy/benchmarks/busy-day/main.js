@@ -5,7 +5,8 @@ const { randomUUID } = require('node:crypto');
 const fs = require('node:fs');
 const { parseOptions } = require('../load/compare');
 const { awaitIdle } = require('../load/cpu');
-const { ORDERS_PER_USER, PAGE, USERS, id, loadMongoDb, loadYunbase, random, signIn, writeOrders } = require('../load/shop');
+const { ORDERS_PER_USER, PAGE, USERS, id, loadMongoDb, loadYunbase, random, writeOrders } = require('../load/shop');
+const { signInUsers } = require('../load/users');
 const { byRank, offer } = require('./arrivals');
 const { watchPeak } = require('./peak');
 const { Phones } = require('./phones');
@@ -24,7 +25,6 @@ const { Visits } = require('./visits');
 
 const DEFAULT_SECONDS = 8;
 const DEFAULT_RATE = 100;
-const SIGN_INS_AT_ONCE = 8;
 /** The peer has no workers to start. */
 const PEER_WARMUP_SECONDS_MAX = 3;
 const STOCK = 1_000_000;
@@ -177,7 +177,7 @@ async function prepare(cluster) {
   await cluster.start();
   await cluster.pids;
   const api = cluster.api();
-  while (users.length < USERS) users.push(...await Promise.all(Array.from({ length: SIGN_INS_AT_ONCE }, (_, at) => signIn(api, users.length + at))));
+  users.push(...await signInUsers(api, USERS));
   writeOrders(orders, users);
   if (!isPrepared) {
     console.error('loading the orders');
@@ -188,6 +188,11 @@ async function prepare(cluster) {
     writeProject(project, functions);
     cluster.cli(['deploy', project]);
     fs.writeFileSync(marker, '');
+  }
+  // As after `yunbase setup`. Earlier releases lack these settings.
+  const known = cluster.cli(['policy', 'show']);
+  for (const [name, value] of Object.entries({ auto_indexes: true, trace_payloads: false })) {
+    if (known.includes(name)) cluster.cli(['policy', 'set', `${name}=${value}`]);
   }
   if (options.uri) await loadMongoDb(options, orders);
 }

@@ -5,7 +5,8 @@ const { createHash } = require('node:crypto');
 const fs = require('node:fs');
 const { parseArgs } = require('node:util');
 const vm = require('node:vm');
-const { BINARY, succeedSync } = require('../../../node/tests/lib/processes');
+const { BINARY } = require('../../../node/tests/lib/processes');
+const { buildOf } = require('../report/build');
 const { selectRows } = require('./faults');
 const { missesOf } = require('./figures');
 const { Network } = require('./network');
@@ -25,8 +26,8 @@ async function main() {
   const client = fs.readFileSync(options.client || `${ROOT}/client/js/dist/wx-cloud.js`, 'utf8');
   const loadClient = vm.compileFunction(client, ['module', 'exports', 'wx', 'console']);
   const [rate, proxies] = [Number(options.rate || RATE), options.proxies || `${ROOT}/deploy/install/proxy`];
-  const version = succeedSync(BINARY, ['--version']).trim();
-  const build = createHash('sha256').update(client).update(succeedSync('cksum', [BINARY]).split(' ')[0]).digest('hex');
+  const binary = buildOf(BINARY);
+  const build = createHash('sha256').update(client).update(binary.checksum).digest('hex');
   process.env.TMPDIR = options.work;
   const network = new Network(options.work);
   /** @type {Shop | undefined} */
@@ -44,7 +45,7 @@ async function main() {
       error = String(failure);
     }
     for (const host of shop?.hosts ?? []) fs.writeFileSync(`${out}/node${host.id}.log`, host.takeLog());
-    fs.writeFileSync(`${out}/result.json`, `${JSON.stringify({ name: row.id, version, build, seconds, rate, error, ...result })}\n`);
+    fs.writeFileSync(`${out}/result.json`, `${JSON.stringify({ name: row.id, ...binary, build, seconds, rate, error, ...result })}\n`);
     console.error(`${row.id} (${Math.round((Date.now() - began) / 1000)} s): ${result ? missesOf(row, result).join('; ') || 'meets the targets' : error}`);
     if (!result || Object.values(result.entries).some(({ lost }) => lost)) isValid = false;
     // A shared fault can have effects that outlast it, such as dates in the future.

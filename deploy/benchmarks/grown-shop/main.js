@@ -1,11 +1,11 @@
 // Runs one row of the suite `grown-shop`, in network and PID namespaces whose end stops the nodes.
 'use strict';
 
-const { execFileSync } = require('node:child_process');
 const fs = require('node:fs');
 const { startStandIn } = require('../../../node/tests/wechat/stand-in');
 const { APP } = require('../endurance/shop');
 const { parseOptions } = require('../load/compare');
+const { buildOf } = require('../report/build');
 const { drill } = require('./drill');
 const { growth, imported } = require('./indexes');
 const { excess, highest, overload, purchases } = require('./overload');
@@ -47,7 +47,7 @@ async function main() {
   const shop = await startCopy(options);
   const logs = shop.nodes().map(({ dir }) => `${dir}/node.log`);
   process.on('exit', () => logs.forEach((log, at) => fs.copyFileSync(log, `${options.out}/node${at + 1}.log`)));
-  const labels = { row: options.row, orders: shop.orders, version: String(execFileSync(options.yunbase, ['--version'])).trim() };
+  const labels = { row: options.row, orders: shop.orders, ...buildOf(options.yunbase) };
   let lines = '';
   /** @type {Context['save']} */
   const save = (name, result) => fs.writeFileSync(`${options.out}/result.jsonl`, (lines += `${JSON.stringify({ name, ...labels, ...result })}\n`));

@@ -7,7 +7,8 @@ const { Yunbase } = require('../query-benchmark/yunbase');
 const { compare, parseOptions } = require('./compare');
 const { awaitIdle, memoryMib } = require('./cpu');
 const { HEADERS, httpPost } = require('./generator');
-const { ORDERS_PER_USER, PAGE, USERS, id, loadMongoDb, loadYunbase, random, signIn, writeOrders } = require('./shop');
+const { ORDERS_PER_USER, PAGE, USERS, id, loadMongoDb, loadYunbase, random, writeOrders } = require('./shop');
+const { callHeaders, signInUsers } = require('./users');
 
 const ORDERS = USERS * ORDERS_PER_USER;
 
@@ -20,11 +21,8 @@ const WORKLOADS = [
 async function main() {
   const options = parseOptions(['dev', 'file', 'yunbase', 'mongorestore', 'uri', 'peer', 'peer-port', 'peer-pids', 'only']);
   const yunbase = new Yunbase(options.dev);
-  /** @type {import('./shop').User[]} */
-  const users = [];
-  while (users.length < USERS) users.push(await signIn(yunbase, users.length));
+  const users = await signInUsers(yunbase, USERS);
   const cli = (/** @type {string[]} */ ...words) => execFileSync(options.yunbase, [...words, '--target', options.dev], { stdio: 'pipe' });
-  cli('policy', 'preset', 'production');
 
   writeOrders(options.file, users);
   await loadYunbase(yunbase, options.yunbase, options.file);
@@ -37,15 +35,14 @@ async function main() {
     servers.peer = { ports: [Number(options['peer-port'])], pids: options['peer-pids'].split(' ').map(Number) };
   }
 
-  let calls = 0;
   // Any other value of --only is meant for another suite.
   const chosen = WORKLOADS.filter(({ name }) => name === options.only);
   for (const { workload, name, exchange } of chosen.length ? chosen : WORKLOADS) {
-    const protocol = httpPost(`/v1/functions/${name}`, ['x-yunbase-attempt: 1']);
+    const protocol = httpPost(`/v1/functions/${name}`);
     const next = () => {
       const position = random(ORDERS);
-      const [{ request, marker }, { token, openid }] = [exchange(position), users[position % USERS]];
-      const headers = `authorization: Bearer ${token}\r\nidempotency-key: call-${++calls}\r\nx-openid: ${openid}\r\n`;
+      const [{ request, marker }, user] = [exchange(position), users[position % USERS]];
+      const headers = `${callHeaders(user)}x-openid: ${user.openid}\r\n`;
       return { request: { ...request, [HEADERS]: headers }, marker };
     };
     const sides = Object.entries(servers).map(([side, server]) => [side, [{ protocol, ...server }, next]]);

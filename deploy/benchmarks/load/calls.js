@@ -1,21 +1,28 @@
-// Sends the same requests to the function `echo` of a cluster and to the bare echo server, in turn.
+// Sends the same calls of WeChat users to the function `echo` of a cluster and to the bare echo server, in turn.
 'use strict';
 
-const fs = require('node:fs');
+const { Yunbase } = require('../query-benchmark/yunbase');
 const { compare, parseOptions } = require('./compare');
-const { httpPost } = require('./generator');
+const { HEADERS, httpPost } = require('./generator');
+const { MANY_USERS, callHeaders, signInUsers } = require('./users');
 
-const EVENT = { name: 'Ann', n: 1 };
-const EXCHANGE = { request: EVENT, marker: JSON.stringify(EVENT) };
+async function main() {
+  const options = parseOptions(['dev', 'echo-port', 'echo-pid']);
+  const yunbase = new Yunbase(options.dev);
+  const users = await signInUsers(yunbase, MANY_USERS);
+  const protocol = httpPost('/v1/functions/echo');
+  const nodes = { protocol, ports: yunbase.dev.http.map((/** @type {string} */ url) => Number(new URL(url).port)), pids: yunbase.pids };
+  const bare = { protocol, ports: [Number(options['echo-port'])], pids: [Number(options['echo-pid'])] };
+  let calls = 0;
+  const next = () => {
+    const name = `call ${++calls}`;
+    return { request: { name, [HEADERS]: callHeaders(users[calls % users.length]) }, marker: `"name":"${name}"` };
+  };
+  await compare({ yunbase: [nodes, next], peer: [bare, next] }, { nodes: nodes.pids.length, clients: 8 }, options);
+  await compare({ yunbase: [nodes, next] }, { nodes: nodes.pids.length, clients: 1 }, { ...options, 'warmup-seconds': 0, rounds: 1 });
+}
 
-const options = parseOptions(['dev', 'echo-port', 'echo-pid']);
-/** @type {{env: string, secretId: string, secretKey: string, http: string[], nodes: {pid: number}[]}} */
-const dev = JSON.parse(fs.readFileSync(`${options.dev}/dev.json`, 'utf8'));
-const protocol = httpPost(`/v1/functions/echo?env=${dev.env}`, [`authorization: Bearer ${dev.secretId}.${dev.secretKey}`]);
-const nodes = { protocol, ports: dev.http.map((url) => Number(new URL(url).port)), pids: dev.nodes.map(({ pid }) => pid) };
-const bare = { protocol, ports: [Number(options['echo-port'])], pids: [Number(options['echo-pid'])] };
-
-compare({ yunbase: [nodes, () => EXCHANGE], peer: [bare, () => EXCHANGE] }, { nodes: dev.nodes.length, clients: 8 }, options).catch((error) => {
+main().catch((error) => {
   console.error(`error: ${error.message}`);
   process.exitCode = 1;
 });

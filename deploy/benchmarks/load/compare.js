@@ -20,7 +20,10 @@ function parseOptions(names) {
  * @param {(side: string) => Promise<void>} [settle] Called before each measurement.
  */
 async function compare(sides, labels, options, settle) {
-  for (const side of Object.values(sides)) await load(...side, labels.clients, Number(options['warmup-seconds']));
+  for (const [name, side] of Object.entries(sides)) {
+    const run = await load(...side, labels.clients, Number(options['warmup-seconds']));
+    if (run.errors) console.log(JSON.stringify({ name: `${name}_warmup`, ...labels, ...run }));
+  }
   for (let round = 0; round < Number(options.rounds); round++) {
     for (const [name, side] of Object.entries(sides)) {
       await settle?.(name);

@@ -44,9 +44,10 @@ function httpPost(route, headers = []) {
  * @param {number} port
  * @param {() => Exchange} next
  * @param {number} until
- * @returns {Promise<number[]>} The latencies.
+ * @param {(response: Buffer) => void} onFailure
+ * @returns {Promise<number[]>} The latencies of correct responses.
  */
-function client(protocol, port, next, until) {
+function client(protocol, port, next, until, onFailure) {
   return new Promise((resolve, reject) => {
     const socket = net.connect({ host: '127.0.0.1', port, noDelay: true, timeout: RESPONSE_TIMEOUT_MS });
     const latencies = /** @type {number[]} */ ([]);
@@ -58,12 +59,9 @@ function client(protocol, port, next, until) {
     socket.on('data', (/** @type {Buffer} */ data) => {
       received = received ? Buffer.concat([received, data]) : data;
       if (received.length < protocol.length(received)) return;
-      if (!received.includes(exchange.marker)) {
-        socket.destroy(new Error(`unexpected response: ${JSON.stringify(received.toString('latin1', 0, 800))}`));
-        return;
-      }
       const now = performance.now();
-      latencies.push(now - began);
+      if (received.includes(exchange.marker)) latencies.push(now - began);
+      else onFailure(received);
       if (now >= until) {
         resolve(latencies);
         socket.destroy();
@@ -82,17 +80,25 @@ function client(protocol, port, next, until) {
  * @param {() => Exchange} next
  * @param {number} connections
  * @param {number} seconds
- * @returns {Promise<Record<string, number>>} The fields of `yunbase bench`. Any failed request rejects the promise.
+ * @returns The fields of `yunbase bench`, and the first wrong response. Rejects if a connection fails or no response is correct.
  */
 async function load({ protocol, ports, pids }, next, connections, seconds) {
+  /** @type {{errors: number, first_failure?: string}} */
+  const failures = { errors: 0 };
+  /** @param {Buffer} response */
+  const onFailure = (response) => {
+    failures.errors++;
+    failures.first_failure ??= response.toString('latin1', 0, 800);
+  };
   const [before, began] = [cpuUs(pids), performance.now()];
-  const clients = Array.from({ length: connections }, (_, n) => client(protocol, ports[n % ports.length], next, began + seconds * 1000));
+  const clients = Array.from({ length: connections }, (_, n) => client(protocol, ports[n % ports.length], next, began + seconds * 1000, onFailure));
   const results = await Promise.all(clients);
   const [tookMs, usedUs] = [performance.now() - began, cpuUs(pids) - before];
   const latencies = Float64Array.from(results.flat()).sort();
   const count = latencies.length;
+  if (!count) throw new Error(`no response was correct; the first was ${JSON.stringify(failures.first_failure)}`);
   const [p50_us, p99_us] = [0.5, 0.99].map((share) => 1000 * latencies[Math.floor(count * share)]);
-  return { ops_per_s: (count * 1000) / tookMs, server_cpu_us_per_op: usedUs / count, p50_us, p99_us, errors: 0 };
+  return { ops_per_s: (count * 1000) / tookMs, server_cpu_us_per_op: usedUs / count, p50_us, p99_us, ...failures };
 }
 
 module.exports = { HEADERS, httpPost, load };

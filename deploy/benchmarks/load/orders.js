@@ -1,18 +1,20 @@
 // Loads the same orders into yunbase and MongoDB, and runs each operation on them in turn. Without --uri, there is no MongoDB.
+// yunbase gets the requests of the Mini Program client, each from the owner of its order.
 'use strict';
 
+const { execFileSync } = require('node:child_process');
 const fs = require('node:fs');
 const { writeBson } = require('../query-benchmark/data');
 const { BSON } = require('../query-benchmark/driver');
 const { Yunbase } = require('../query-benchmark/yunbase');
 const { compare, parseOptions } = require('./compare');
 const { awaitIdle } = require('./cpu');
-const { httpPost } = require('./generator');
-const { ORDERS_PER_USER, PAGE, id, loadMongoDb, loadYunbase, order, random } = require('./shop');
+const { HEADERS, httpPost } = require('./generator');
+const { ORDERS_PER_USER, PAGE, USERS, id, loadMongoDb, loadYunbase, order, random } = require('./shop');
+const { signInUsers, writeHeaders } = require('./users');
 
 /**
  * @typedef {import('./generator').Exchange} Exchange
- * @typedef {import('./compare').Side} Side
  * @typedef {{ours: (position: number) => Exchange, theirs: (position: number) => Exchange}} Operation
  */
 
@@ -43,36 +45,41 @@ function operations(users, owner) {
   const write = { $db: 'shop', writeConcern: { w: 'majority', j: true } };
   const lastOfPage = (/** @type {number} */ n) => id((n % users) + (ORDERS_PER_USER - PAGE) * users);
   const [increment, modified, inserted] = [{ $inc: { amount: 1 } }, bsonField({ nModified: 1 }), bsonField({ n: 1 })];
-  const newest = [{ field: 'createdAt', direction: 'desc' }];
+  const newest = { query: { _openid: '{openid}' }, order: [{ field: 'createdAt', direction: 'desc' }], offset: 0, limit: PAGE };
+  // Each document of an answer is a JSON string.
+  const listed = (/** @type {string} */ _id) => `\\"_id\\":\\"${_id}\\"`;
   return {
     'Get by id': {
-      ours: (n) => ({ request: { action: 'database.queryDocument', query: { _id: id(n) }, limit: 1 }, marker: id(n) }),
+      ours: (n) => ({ request: { action: 'database.getDocument', query: { _id: id(n) }, limit: 1 }, marker: listed(id(n)) }),
       theirs: (n) => ({ request: { find: 'orders', filter: { _id: id(n) }, limit: 1, ...read }, marker: id(n) }),
     },
     "A user's newest 20": {
-      ours: (n) => ({ request: { action: 'database.queryDocument', query: { _openid: owner(n) }, order: newest, limit: PAGE }, marker: lastOfPage(n) }),
+      ours: (n) => ({ request: { action: 'database.getDocument', ...newest }, marker: listed(lastOfPage(n)) }),
       theirs: (n) => ({ request: { find: 'orders', filter: { _openid: owner(n) }, sort: { createdAt: -1 }, limit: PAGE, ...read }, marker: lastOfPage(n) }),
     },
     'Update one': {
-      ours: (n) => ({ request: { action: 'database.updateDocument', query: { _id: id(n) }, data: increment }, marker: '"updated":1' }),
+      ours: (n) => ({ request: { action: 'database.updateDocument', query: { _id: id(n) }, data: increment, multi: false, [HEADERS]: writeHeaders() }, marker: '"updated":1' }),
       theirs: (n) => ({ request: { update: 'orders', updates: [{ q: { _id: id(n) }, u: increment }], ...write }, marker: modified }),
     },
     'Insert one': {
-      ours: (n) => ({ request: { action: 'database.addDocument', data: { _openid: owner(n), ...order(n) } }, marker: '"_id"' }),
+      ours: (n) => ({ request: { action: 'database.addDocument', data: order(n), [HEADERS]: writeHeaders() }, marker: '"_id"' }),
       theirs: (n) => ({ request: { insert: 'orders', documents: [{ _openid: owner(n), ...order(n) }], ...write }, marker: inserted }),
     },
   };
 }
 
 async function main() {
-  const options = parseOptions(['orders', 'end-user', 'dev', 'file', 'yunbase', 'mongorestore', 'uri', 'mongod-pids']);
-  const orders = Number(options.orders);
-  const users = orders / ORDERS_PER_USER;
-
+  const options = parseOptions(['orders', 'dev', 'file', 'yunbase', 'mongorestore', 'uri', 'mongod-pids']);
   const yunbase = new Yunbase(options.dev);
-  await yunbase.signIn();
-  const { dev, endUser, pids } = yunbase;
-  const owner = (/** @type {number} */ n) => (n % users === 0 ? endUser.openid : `openid-${String(n % users).padStart(21, '0')}`);
+  const { dev, pids } = yunbase;
+  const users = await signInUsers(yunbase, Math.ceil(Number(options.orders) / ORDERS_PER_USER));
+  const orders = users.length * ORDERS_PER_USER;
+  if (users.length < USERS) {
+    const quotas = ['requests_per_minute', 'documents_per_day'].map((name) => `user.${name}=unlimited`);
+    console.error(`warning: ${users.length} users would reach their quotas; setting ${quotas.join(' and ')}`);
+    execFileSync(options.yunbase, ['policy', 'set', ...quotas, '--target', options.dev], { stdio: 'pipe' });
+  }
+  const owner = (/** @type {number} */ n) => users[n % users.length].openid;
   const { file } = options;
   writeBson(file, orders, (n) => ({ _id: id(n), _openid: owner(n), ...order(n) }));
   const members = options.uri && { protocol: MONGODB, ports: [await loadMongoDb(options, file)], pids: options['mongod-pids'].split(' ').map(Number) };
@@ -80,20 +87,16 @@ async function main() {
   fs.rmSync(file);
   const nodes = { protocol: httpPost('/web'), ports: dev.http.map((/** @type {string} */ url) => Number(new URL(url).port)), pids };
 
-  const [anyOrder, ownOrder, key] = [() => random(orders), () => random(ORDERS_PER_USER) * users, `${dev.secretId}.${dev.secretKey}`];
-  for (const [workload, { ours, theirs }] of Object.entries(operations(users, owner))) {
-    /** @type {(token: string, choose: () => number) => Side} */
-    const as = (token, choose) => [nodes, () => {
-      const exchange = ours(choose());
-      Object.assign(exchange.request, { env: dev.env, collectionName: 'orders', access_token: token });
+  for (const [workload, { ours, theirs }] of Object.entries(operations(users.length, owner))) {
+    const next = () => {
+      const position = random(orders);
+      const exchange = ours(position);
+      Object.assign(exchange.request, { env: dev.env, collectionName: 'orders', access_token: users[position % users.length].token });
       return exchange;
-    }];
+    };
     await awaitIdle([...nodes.pids, ...(members ? members.pids : [])]);
     const labels = { workload, orders, clients: CLIENTS };
-    await compare({ yunbase: as(key, anyOrder), ...(members && { peer: [members, () => theirs(anyOrder())] }) }, labels, options);
-    if (options['end-user'] !== 'yes') continue;
-    const shorter = { ...options, seconds: Number(options.seconds) / 3, 'warmup-seconds': 0 };
-    await compare({ user: as(endUser.token, ownOrder), administrator: as(key, ownOrder) }, labels, shorter);
+    await compare({ yunbase: [nodes, next], ...(members && { peer: [members, () => theirs(random(orders))] }) }, labels, options);
   }
 }
 

@@ -39,8 +39,10 @@ const order = (n) => ({
  * @returns {Promise<User>}
  */
 async function signIn(yunbase, n) {
+  // New users are limited by address, so they arrive from many, as through a proxy.
+  const headers = { 'x-device-id': `user${n}`, 'x-forwarded-for': `198.18.${n % 16}.${1 + n % 251}` };
   /** @type {(route: string, body: object) => Promise<any>} */
-  const post = (route, body) => yunbase.request(`/auth/v1/${route}`, '', { client_id: yunbase.dev.env, ...body }, { 'x-device-id': `user${n}` });
+  const post = (route, body) => yunbase.request(`/auth/v1/${route}`, '', { client_id: yunbase.dev.env, ...body }, headers);
   const { provider_token } = await post('provider/token', { provider_id: 'touristappid', provider_code: 'code', development: true });
   const token = (await post('signin/with/provider', { provider_token })).access_token;
   return { token, openid: JSON.parse(Buffer.from(token.split('.')[1], 'base64url').toString()).openid };

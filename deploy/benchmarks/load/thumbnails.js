@@ -4,37 +4,42 @@
 const { execFileSync } = require('node:child_process');
 const fs = require('node:fs');
 const { createRequire } = require('node:module');
+const { Yunbase } = require('../query-benchmark/yunbase');
 const { compare, parseOptions } = require('./compare');
 const { httpPost } = require('./generator');
+const { signIn } = require('./shop');
+const { fileUrl } = require('./users');
 
 const [WIDTH, HEIGHT, THUMBNAIL, RENDERS] = [4000, 3000, 400, 15];
+const MARKER_BYTES = 32;
 
 const options = parseOptions(['dev', 'yunbase', 'packages']);
 const sharp = createRequire(`${options.packages}/package.json`)('sharp');
-/** @type {{env: string, http: string[], nodes: {pid: number}[]}} */
-const dev = JSON.parse(fs.readFileSync(`${options.dev}/dev.json`, 'utf8'));
-const base = new URL(`${dev.http[0]}/storage/${dev.env}/`);
+const yunbase = new Yunbase(options.dev);
 
 /** @type {(name: string, value: number) => void} */
 const note = (name, value) => console.log(JSON.stringify({ name, value }));
 
-/** @type {(name: string, content: Buffer) => void} */
-function store(name, content) {
+/** @type {(name: string, content: Buffer) => Promise<string>} Returns the URL that a user gets. */
+async function store(name, content) {
   fs.writeFileSync(`${options.dev}/${name}`, content);
   execFileSync(options.yunbase, ['storage', 'cp', `${options.dev}/${name}`, `:${name}`, '--target', options.dev], { stdio: 'pipe' });
+  return fileUrl(yunbase, await signIn(yunbase, 0), name);
 }
 
-/** @param {string} name */
-async function download(name) {
-  const response = await fetch(new URL(name, base));
-  if (!response.ok) throw new Error(`${name} got status ${response.status}: ${await response.text()}`);
+/** @param {string} url */
+async function download(url) {
+  const response = await fetch(url);
+  if (!response.ok) throw new Error(`${new URL(url).pathname} got status ${response.status}: ${await response.text()}`);
   return Buffer.from(await response.arrayBuffer());
 }
 
-/** @type {(name: string) => import('./compare').Side} */
-const side = (name) => {
-  const protocol = { ...httpPost(''), encode: () => `GET ${base.pathname}${name} HTTP/1.1\r\nhost: localhost\r\n\r\n` };
-  return [{ protocol, ports: [Number(base.port)], pids: [dev.nodes[0].pid] }, () => ({ request: {}, marker: 'image/jpeg' })];
+/** @type {(url: string, content: Buffer) => import('./compare').Side} */
+const side = (url, content) => {
+  const { port, pathname, search } = new URL(url);
+  const protocol = { ...httpPost(''), encode: () => `GET ${pathname}${search} HTTP/1.1\r\nhost: localhost\r\n\r\n` };
+  const exchange = { request: {}, marker: content.subarray(-MARKER_BYTES) };
+  return [{ protocol, ports: [Number(port)], pids: yunbase.pids }, () => exchange];
 };
 
 /** Smooth shapes with fine grain, which compress about as well as a phone's photograph. */
@@ -48,27 +53,28 @@ async function photograph() {
 
 async function main() {
   const source = await photograph();
-  store('photo.jpg', source);
+  const url = `${await store('photo.jpg', source)}&imageMogr2/thumbnail/${THUMBNAIL}x`;
   note('source_bytes', source.length);
   sharp.cache(false);
   // Another quality is another thumbnail, so none comes from the cache.
   /** @type {Record<string, (quality: number) => Promise<Buffer>>} */
   const renderers = {
-    yunbase: (quality) => download(`photo.jpg?imageMogr2/thumbnail/${THUMBNAIL}x/quality/${quality}`),
+    yunbase: (quality) => download(`${url}/quality/${quality}`),
     peer: (quality) => sharp(source).resize(THUMBNAIL).jpeg({ quality }).toBuffer(),
   };
   for (const [name, render] of Object.entries(renderers)) {
     const times = new Float64Array(RENDERS);
     for (const at of times.keys()) {
       const began = performance.now();
-      await render(70 + at);
+      const picture = await render(70 + at);
       times[at] = performance.now() - began;
+      const { width } = await sharp(picture).metadata();
+      if (width !== THUMBNAIL) throw new Error(`a thumbnail of ${name} is ${width} pixels wide instead of ${THUMBNAIL}`);
     }
     note(`${name}_render_ms`, times.sort()[RENDERS >> 1]);
   }
-  const cached = `photo.jpg?imageMogr2/thumbnail/${THUMBNAIL}x`;
-  store('small.jpg', await download(cached));
-  await compare({ yunbase: side(cached), peer: side('small.jpg') }, { clients: 32 }, options);
+  const small = await download(url);
+  await compare({ yunbase: side(url, small), peer: side(await store('small.jpg', small), small) }, { clients: 32 }, options);
 }
 
 main().catch((error) => {

@@ -1,28 +1,36 @@
 // Measures the rate, the first byte and the memory of open streams of `express-app.js`, through a node and directly.
+// The requests are those of `wx.cloud.callHTTPFunction`.
 'use strict';
 
 const { once } = require('node:events');
 const fs = require('node:fs');
 const http = require('node:http');
+const { Yunbase } = require('../query-benchmark/yunbase');
 const { compare, parseOptions } = require('./compare');
 const { memoryMib } = require('./cpu');
-const { httpPost } = require('./generator');
+const { HEADERS, httpPost } = require('./generator');
+const { MANY_USERS, signInUsers } = require('./users');
 
-const BODY = { name: 'Ann', n: 1 };
-const EXCHANGE = { request: BODY, marker: JSON.stringify(BODY) };
 const FIRST_BYTES = 300;
 const STREAMS = 2000;
 
 const options = parseOptions(['dev', 'direct-port', 'direct-pid']);
-/** @type {{env: string, http: string[], nodes: {pid: number}[]}} */
-const dev = JSON.parse(fs.readFileSync(`${options.dev}/dev.json`, 'utf8'));
-const [{ pid }] = dev.nodes;
-const bases = { yunbase: new URL(`${dev.http[0]}/http/${dev.env}/web/`), peer: new URL(`http://127.0.0.1:${options['direct-port']}/`) };
+const yunbase = new Yunbase(options.dev);
+const [pid] = yunbase.pids;
+/** @type {import('./shop').User[]} */
+const users = [];
+let requests = 0;
+const bases = { yunbase: new URL(`${yunbase.url}/v1/functions/web/`), peer: new URL(`http://127.0.0.1:${options['direct-port']}/`) };
 
 /** @type {(name: string, value: number) => void} */
 const note = (name, value) => console.log(JSON.stringify({ name, value }));
+const nextAuthorization = () => `Bearer ${users[requests++ % users.length].token}`;
+const nextEcho = () => {
+  const name = `call ${requests}`;
+  return { request: { name, [HEADERS]: `x-yunbase-authorization: ${nextAuthorization()}\r\n` }, marker: `{"name":"${name}"}` };
+};
 /** @type {(base: URL, pids: number[]) => import('./compare').Side} */
-const side = (base, pids) => [{ protocol: httpPost(`${base.pathname}echo`), ports: [Number(base.port)], pids }, () => EXCHANGE];
+const side = (base, pids) => [{ protocol: httpPost(`${base.pathname}echo?webfn=true`), ports: [Number(base.port)], pids }, nextEcho];
 const nodeMib = () => Number(/^Pss: +(\d+)/m.exec(fs.readFileSync(`/proc/${pid}/smaps_rollup`, 'utf8'))?.[1]) / 1024;
 
 /**
@@ -31,13 +39,15 @@ const nodeMib = () => Number(/^Pss: +(\d+)/m.exec(fs.readFileSync(`/proc/${pid}/
  * @returns {Promise<http.IncomingMessage>}
  */
 async function openStream(base) {
-  const [response] = await once(http.get(new URL('events', base), { agent: false }), 'response');
+  const headers = { 'x-yunbase-authorization': nextAuthorization() };
+  const [response] = await once(http.get(new URL('events?webfn=true', base), { agent: false, headers }), 'response');
   const [first] = await once(response, 'data');
-  if (response.statusCode !== 200) throw new Error(`a stream got status ${response.statusCode}: ${first}`);
+  if (response.statusCode !== 200 || !first.includes('data: first')) throw new Error(`a stream got status ${response.statusCode}: ${first}`);
   return response;
 }
 
 async function main() {
+  users.push(...await signInUsers(yunbase, MANY_USERS));
   await compare({ yunbase: side(bases.yunbase, [pid]), peer: side(bases.peer, [Number(options['direct-pid'])]) }, { clients: 32 }, options);
   for (const [name, base] of Object.entries(bases)) {
     const times = new Float64Array(FIRST_BYTES);

@@ -1,7 +1,8 @@
-// Turns measurements into tables. Usage: main.js save FOLDER SUITE <JSON_LINES | summary FOLDER | publish FOLDER DOCS
+// Turns measurements into tables. Usage: main.js save FOLDER SUITE BINARY <JSON_LINES | summary FOLDER | publish FOLDER DOCS
 'use strict';
 
 const fs = require('node:fs');
+const { buildOf, requireOneBuild } = require('./build');
 const { chart } = require('./chart');
 const { hasSection, paragraphs, replaceSection } = require('./markdown');
 const { Results } = require('./results');
@@ -10,9 +11,11 @@ const { summaryTable } = require('./summary');
 const SUITES = ['apps', 'http', 'stream', 'files', 'functions', 'web', 'thumbnails', 'import', 'memory', 'move', 'deploy', 'pull', 'traces', 'busy-day', 'years', 'grown-shop', 'faults'];
 const CHART_FILE = 'benchmarks.svg';
 
-/** @type {(folder: string, suite: string) => import('./results').Report} */
-const readReport = (folder, suite) =>
-  require(`../suites/${suite}`).report(new Results(JSON.parse(fs.readFileSync(`${folder}/${suite}.json`, 'utf8'))));
+/** @type {(folder: string, suite: string) => import('./results').Report & {runs: import('./results').Run[]}} */
+function readReport(folder, suite) {
+  const runs = JSON.parse(fs.readFileSync(`${folder}/${suite}.json`, 'utf8'));
+  return { runs, ...require(`../suites/${suite}`).report(new Results(runs)) };
+}
 
 /** @param {string} folder */
 function readAll(folder) {
@@ -23,8 +26,10 @@ function readAll(folder) {
 
 /** @type {Record<string, (...parameters: string[]) => void>} */
 const COMMANDS = {
-  save(folder, suite) {
+  save(folder, suite, binary) {
     const runs = fs.readFileSync(0, 'utf8').trim().split('\n').map((line) => JSON.parse(line));
+    const { version, ...build } = buildOf(binary);
+    runs.push({ name: 'version', value: version, ...build });
     fs.writeFileSync(`${folder}/${suite}.json`, `${JSON.stringify(runs, null, 2)}\n`);
     console.log(readReport(folder, suite).printed);
   },
@@ -41,6 +46,7 @@ const COMMANDS = {
     const reports = readAll(folder);
     const file = `${docs}/benchmarks.md`;
     let page = fs.readFileSync(file, 'utf8');
+    requireOneBuild(reports.filter(({ sections }) => Object.keys(sections).some((name) => hasSection(page, name))));
     for (const [name, text] of reports.flatMap(({ sections }) => Object.entries(sections))) {
       if (!text) continue;
       if (hasSection(page, name)) page = replaceSection(page, name, text);

@@ -3,9 +3,12 @@
 
 const assert = require('node:assert/strict');
 const { spawnSync } = require('node:child_process');
+const { once } = require('node:events');
 const fs = require('node:fs');
+const http = require('node:http');
 const os = require('node:os');
 const { test } = require('node:test');
+const { httpPost, load } = require('../load/generator');
 const { chart } = require('./chart');
 const { replaceSection } = require('./markdown');
 const { Results } = require('./results');
@@ -43,11 +46,14 @@ test('missing, unclosed and repeated markers are errors', () => {
   for (const page of ['', '<!-- benchmark:a -->', section('a', 'x').repeat(2)]) assert.throws(() => replaceSection(page, 'a', 'y'), /needs one/);
 });
 
-/** Publishes a result of the suite `memory` into a page. */
-function publish(t, page) {
+/** Saves a result of the suite `memory`, with Node.js as its binary, and publishes it into a page. `faults` are the rows of a second suite. */
+function publish(t, page, { commit = '0123abcd4567', faults } = {}) {
   const folder = fs.mkdtempSync(`${os.tmpdir()}/benchmark-`);
   t.after(() => fs.rmSync(folder, { recursive: true }));
-  fs.writeFileSync(`${folder}/memory.json`, JSON.stringify(notes({ idle_mib: 51.5, idle_anonymous_mib: 21.5, peak_mib: 601.5 })));
+  const input = notes({ idle_mib: 51.5, idle_anonymous_mib: 21.5, peak_mib: 601.5 }).map((note) => JSON.stringify(note)).join('\n');
+  spawnSync(process.execPath, [`${__dirname}/main.js`, 'save', folder, 'memory', process.execPath], { input, env: { ...process.env, YUNBASE_BIN_COMMIT: commit } });
+  const note = JSON.parse(fs.readFileSync(`${folder}/memory.json`, 'utf8')).at(-1);
+  if (faults) fs.writeFileSync(`${folder}/faults.json`, JSON.stringify([note, ...faults.map((changes) => ({ ...note, name: 'row', version: note.value, ...changes }))]));
   fs.writeFileSync(`${folder}/benchmarks.md`, page);
   const { status, stderr } = spawnSync(process.execPath, [`${__dirname}/main.js`, 'publish', folder, folder], { encoding: 'utf8' });
   return { status, stderr, page: fs.readFileSync(`${folder}/benchmarks.md`, 'utf8'), hasChart: fs.existsSync(`${folder}/benchmarks.svg`) };
@@ -56,8 +62,36 @@ function publish(t, page) {
 test('publishing saved results writes each figure once and keeps other sections', (t) => {
   const { status, page, hasChart } = publish(t, section('summary', 'old') + section('memory', 'old') + section('http', 'kept'));
   assert.equal(status, 0);
-  assert.deepEqual(page.match(/\d+\.5|old|kept/g), ['51.5', '601.5', '21.5', 'kept']);
+  assert.deepEqual(page.replace(process.version, '').match(/\d+\.5|old|kept/g), ['51.5', '601.5', '21.5', 'kept']);
+  assert.match(page, /Measured with \S+ \(commit `0123abcd`\)/);
   assert.ok(hasChart);
+});
+
+test('only results of one build with a known commit are published', (t) => {
+  const page = section('summary', 'old') + section('memory', 'old') + section('faults', 'old');
+  assert.equal(publish(t, page, { faults: [{}] }).status, 0);
+  for (const [options, message] of [
+    [{ commit: '' }, /memory names no commit/],
+    [{ faults: [{}, { commit: undefined }] }, /faults names no commit/],
+    [{ faults: [{ commit: 'ffffffff' }] }, /different builds: memory from commit 0123abcd .* faults from commit ffffffff/],
+    [{ faults: [{}, { checksum: '1' }] }, /different builds/],
+  ]) {
+    const { stderr, ...result } = publish(t, page, options);
+    assert.deepEqual(result, { status: 1, page, hasChart: false });
+    assert.match(stderr, message);
+  }
+});
+
+test('the generator counts wrong responses, and fails if none is correct', async (t) => {
+  let requests = 0;
+  const server = http.createServer((_, response) => response.end(++requests <= 2 ? 'refused' : 'served')).listen(0, '127.0.0.1');
+  t.after(() => server.close());
+  await once(server, 'listening');
+  const expecting = (marker) => load({ protocol: httpPost('/'), ports: [server.address().port], pids: [] }, () => ({ request: {}, marker }), 3, 0);
+  const { errors, first_failure } = await expecting('served');
+  assert.equal(errors, 2);
+  assert.match(first_failure, /refused$/);
+  await assert.rejects(expecting('other'), /no response was correct/);
 });
 
 test('a suite without a block is named, and stays out of the page and its summary', (t) => {

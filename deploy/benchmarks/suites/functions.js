@@ -2,16 +2,18 @@
 'use strict';
 
 const { paragraphs, table } = require('../report/markdown');
-const { latencyTable } = require('../report/results');
+const { errors, latencyTable, mean } = require('../report/results');
 const { comparison, summaryTable } = require('../report/summary');
 
 /**
  * @param {import('../report/results').Results} results
- * @param {{clients?: number}} filter
+ * @param {number[]} connections
  */
-function invokeTable(results, filter) {
-  const rows = [1, 3].flatMap((nodes) => results.runs(`invoke_${nodes}`, filter)
-    .map((run) => [nodes, run.clients, Math.round(run.ops_per_s), run.p50_us, run.p99_us, run.errors]));
+function invokeTable(results, connections) {
+  const rows = [1, 3].flatMap((nodes) => connections.map((clients) => {
+    const runs = results.runs('yunbase', { nodes, clients });
+    return [nodes, clients, ...['ops_per_s', 'p50_us', 'p99_us'].map((field) => Math.round(mean(runs, field))), errors(runs)];
+  }));
   return table(['nodes', 'connections', 'calls/s', 'p50, µs', 'p99, µs', 'errors'], rows);
 }
 
@@ -20,15 +22,15 @@ function invokeTable(results, filter) {
  * @returns {import('../report/results').Report}
  */
 function report(results) {
-  const pairs = [results.pair('Warm calls, one node', { nodes: 1 }), results.pair('Warm calls, three nodes', { nodes: 3 })];
+  const pairs = [results.pair('Warm calls, one node', { nodes: 1, clients: 8 }), results.pair('Warm calls, three nodes', { nodes: 3, clients: 8 })];
   const rows = pairs.map((pair) => comparison('Functions vs. bare Node.js', pair));
   const latencies = latencyTable('Node.js', pairs);
   const hostile = results.note('hostile') ?? '';
   return {
-    printed: paragraphs(invokeTable(results, {}), hostile, summaryTable(rows), latencies),
+    printed: paragraphs(invokeTable(results, [1, 8]), hostile, summaryTable(rows), latencies),
     rows,
     sections: {
-      functions: paragraphs(results.caption(), latencies, 'On one connection, with `yunbase bench invoke`:', invokeTable(results, { clients: 1 })),
+      functions: paragraphs(results.caption(), latencies, 'On one connection:', invokeTable(results, [1])),
       hostile: hostile && paragraphs(`Measured with ${results.note('version')}, without \`shared_workers\`.`, hostile),
     },
   };

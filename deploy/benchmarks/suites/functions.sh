@@ -9,6 +9,8 @@ source "$(dirname "$0")/../suite.sh"
 # V8 takes a few seconds to optimize the code of a new worker.
 timing=(--seconds "$seconds" --warmup-seconds "${BENCH_WARMUP_SECONDS:-$seconds}")
 ensure_functions_runtime
+NODE_PATH=$(npm_packages "$benchmarks/query-benchmark")/node_modules
+export NODE_PATH
 [[ ! ${BENCH_HOSTILE:-} ]] || packages=$(npm_packages "$root/node/tests/functions")
 "$(worker_node)" "$benchmarks/load/echo-server.js" $((port + 100)) &
 echo_pid=$!
@@ -18,7 +20,6 @@ echo 'exports.main = async (event) => event' >"$work/echo/index.js"
 for nodes in 1 3; do
   say "cluster of $nodes"
   start_small_servers "$nodes"
-  for clients in 1 8; do bench invoke --clients "$clients" "${timing[@]}" | record "invoke_$nodes"; done
   "$yunbase" fn deploy "$work/echo" --target "$dev" >/dev/null
   node "$benchmarks/load/calls.js" --dev "$dev" --echo-port $((port + 100)) --echo-pid "$echo_pid" --rounds "$rounds" "${timing[@]}" >>"$results"
 done

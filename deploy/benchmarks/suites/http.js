@@ -21,10 +21,6 @@ function report(results) {
       pairs.push({ ...pair, work: `${workload}, ${integer(orders)} orders` });
     }
   }
-  for (const workload of WORKLOADS) {
-    const [ours, theirs] = ['user', 'administrator'].map((name) => results.runs(name, { workload }));
-    rows.push({ ...comparison('End user vs. administrator', { work: workload, ours, theirs }), bar: undefined });
-  }
   const latencies = latencyTable('MongoDB', pairs);
   return { printed: paragraphs(summaryTable(rows), latencies), rows, sections: { http: paragraphs(results.caption(), latencies) } };
 }

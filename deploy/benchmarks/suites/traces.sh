@@ -9,8 +9,7 @@ NODE_PATH=$(npm_packages "$root/deploy/benchmarks/query-benchmark")/node_modules
 export NODE_PATH
 start_yunbase 3
 "$yunbase" deploy "$benchmarks/shop/functions" --target "$dev" >/dev/null
-# As outside a development cluster.
-"$yunbase" policy set trace_payloads=false --target "$dev" >/dev/null
+use_production false
 node "$benchmarks/load/apps.js" --seconds "$seconds" --warmup-seconds "${BENCH_WARMUP_SECONDS:-5}" --rounds "$rounds" \
   --dev "$dev" --file "$work/orders.bson" --yunbase "$yunbase" --peer untraced >>"$results"
 finish

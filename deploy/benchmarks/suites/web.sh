@@ -3,13 +3,14 @@
 source "$(dirname "$0")/../suite.sh"
 
 ensure_functions_runtime
+NODE_PATH=$(npm_packages "$benchmarks/query-benchmark")/node_modules
+export NODE_PATH
 ulimit -n "$(ulimit -Hn)"
 app=$work/web
 mkdir "$app"
 cp -r "$(npm_packages "$root/node/tests/web")/node_modules" "$app/"
 cp "$benchmarks/load/express-app.js" "$app/app.js"
 echo 'exec node app.js' >"$app/scf_bootstrap"
-echo '{"triggers": [{"type": "http", "path": "/web/*"}]}' >"$app/config.json"
 PORT=$((port + 100)) "$(worker_node)" "$app/app.js" &
 direct=$!
 start_small_servers 1

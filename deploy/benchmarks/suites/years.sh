@@ -2,8 +2,6 @@
 # shellcheck shell=bash source=deploy/benchmarks/suite.sh
 source "$(dirname "$0")/../suite.sh"
 
-# The budget that a node chooses on a machine of 2 GiB.
-export YUNBASE_TOTAL_MEMORY_MIB=1536
 # The bucket is a stand-in that checks no signature.
 export AWS_ACCESS_KEY_ID=benchmark AWS_SECRET_ACCESS_KEY=benchmark YUNBASE_BACKUP_PASSWORD=benchmark
 unpack_packages nginx nginx
@@ -15,7 +13,7 @@ measure() {
   local row rows=()
   for row in $2; do [[ ,${BENCH_ONLY:-$row}, != *,$row,* ]] || rows+=("$row"); done
   ((${#rows[@]})) || return 0
-  start_yunbase 1
+  start_small_servers 1
   node "$benchmarks/years/main.js" --yunbase "$yunbase" --dev "$dev" --work "$(mktemp -d -p "$work")" --orders "$1" \
     --seconds "$seconds" --rounds "$rounds" "${rows[@]}" >>"$results"
 }

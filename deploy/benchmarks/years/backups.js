@@ -6,6 +6,7 @@ const { setTimeout: sleep } = require('node:timers/promises');
 const { CountingBucket } = require('../../../node/tests/years/counting-bucket');
 const { Uplink } = require('../../../node/tests/years/uplink');
 const { id, random } = require('../load/shop');
+const { fileUrl } = require('../load/users');
 
 /** @typedef {import('./shop').Shop} Shop */
 
@@ -73,7 +74,8 @@ const line = (shop) => withBucket(async (_, port) => {
     const [toBucket, toPhones] = [await uplink.relay(port, 'requests'), await uplink.relay(Number(new URL(shop.url).port), 'responses')];
     await shop.store('picture.jpg', PICTURE_BYTES);
     await shop.store('video.mp4', VIDEO_BYTES);
-    const url = `http://127.0.0.1:${toPhones.port}/storage/${shop.dev.env}/picture.jpg`;
+    const { pathname, search } = new URL(await fileUrl(shop, shop.activeUsers[0], 'picture.jpg'));
+    const url = `http://127.0.0.1:${toPhones.port}${pathname}${search}`;
     const idle = await view(url);
     await shop.cli('backup', 'schedule', 'set', ...repository(toBucket.port));
     await sleep(15_000);

@@ -4,9 +4,8 @@
 const { spawn } = require('node:child_process');
 const fs = require('node:fs');
 const { setTimeout: sleep } = require('node:timers/promises');
-const { signIn } = require('../load/shop');
+const { fileUrl } = require('../load/users');
 
-const VIEWERS = 100;
 const PICTURE_BYTES = 100_000;
 
 /**
@@ -28,19 +27,17 @@ function startNginx(folder, port, origin) {
 
 /** @param {import('./shop').Shop} shop */
 async function cache(shop) {
-  const [{ env }, port] = [shop.dev, Number(new URL(shop.url).port) + 5];
+  const port = Number(new URL(shop.url).port) + 5;
   const nginx = startNginx(shop.options.work, port, shop.url);
   try {
     await shop.store('cover.jpg', PICTURE_BYTES);
-    await shop.cli('policy', 'set', 'unsigned_file_urls=false', `files_url=http://127.0.0.1:${port}`);
+    await shop.cli('policy', 'set', `files_url=http://127.0.0.1:${port}`);
     await sleep(1000);
     const [urls, run] = [new Set(), { downloads: 0, errors: 0 }];
-    for (let n = 0; n < VIEWERS; n++) {
-      const { token } = await signIn(shop, n);
-      const request = { action: 'storage.batchGetDownloadUrl', env, access_token: token, file_list: [{ fileid: `cloud://${env}.${env}/cover.jpg` }] };
-      const [{ tempFileURL }] = (await shop.request('/web', '', request)).data.download_list;
-      const response = await fetch(tempFileURL);
-      urls.add(tempFileURL);
+    for (const user of shop.activeUsers) {
+      const url = await fileUrl(shop, user, 'cover.jpg');
+      const response = await fetch(url);
+      urls.add(url);
       if ((await response.arrayBuffer()).byteLength !== PICTURE_BYTES) run.errors++;
       if (response.headers.get('x-cache') !== 'HIT') run.downloads++;
     }

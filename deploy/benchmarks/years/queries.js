@@ -11,29 +11,31 @@ const { FEW } = require('./shop');
 
 /**
  * @typedef {import('./shop').Shop} Shop
- * @typedef {{query: () => object, count: number, encoding: string}} Variant
+ * @typedef {{query: {_openid?: string, status?: string}, count: number, encoding: string}} Variant
  */
 
 const RATE = 200;
-/** The users whose orders are listed. Their orders are in the cache, so that reading them does not hide the cost of compression. */
-const ACTIVE_USERS = 100;
 const PAYMENTS_AT_ONCE = 1000;
 
 /**
- * Sends the request of the SDKs for browsers and Mini Programs, and checks the number of orders.
+ * Sends the Mini Program client's request as one of the active users, and checks the orders in the answer.
  * @param {Shop} shop
  * @param {Variant} variant
  * @returns {Promise<number>} The bytes of the response's body.
  */
 async function ask(shop, { query, count, encoding }) {
   const order = [{ field: 'createdAt', direction: 'desc' }];
-  const body = { action: 'database.queryDocument', env: shop.dev.env, access_token: shop.key, collectionName: 'orders', query: query(), order, limit: PAGE };
+  const { openid, token } = shop.activeUsers[random(Math.min(shop.activeUsers.length, shop.users))];
+  const body = { action: 'database.getDocument', env: shop.dev.env, access_token: token, collectionName: 'orders', query, order, offset: 0, limit: PAGE };
   const options = { method: 'POST', agent: shop.agent, headers: { 'content-type': 'application/json', 'accept-encoding': encoding } };
   /** @type {http.IncomingMessage} */
   const response = await new Promise((resolve, reject) => http.request(`${shop.url}/web`, options, resolve).on('error', reject).end(JSON.stringify(body)));
   const sent = await buffer(response);
   const text = String(response.headers['content-encoding'] === 'gzip' ? gunzipSync(sent) : sent);
-  if (JSON.parse(text).data?.list?.length !== count) throw new Error(`expected ${count} orders: ${text.slice(0, 300)}`);
+  /** @type {string[]} */
+  const found = JSON.parse(text).data?.list ?? [];
+  const marker = query.status ? `"status":"${query.status}"` : `"_openid":"${openid}"`;
+  if (found.length !== count || !found.every((one) => one.includes(marker))) throw new Error(`expected ${count} orders with ${marker}: ${text.slice(0, 300)}`);
   return sent.length;
 }
 
@@ -67,7 +69,7 @@ async function alternate(shop, variants) {
 /** @param {Shop} shop */
 async function list(shop) {
   await shop.withOrders();
-  const newest = { query: () => ({ _openid: shop.owner(random(ACTIVE_USERS)) }), count: PAGE };
+  const newest = { query: { _openid: '{openid}' }, count: PAGE };
   return alternate(shop, { plain: { ...newest, encoding: 'identity' }, gzip: { ...newest, encoding: 'gzip' } });
 }
 
@@ -82,9 +84,11 @@ async function unpaid(shop) {
     const filter = { _id: { $gte: id(first), $lt: id(Math.min(first + PAYMENTS_AT_ONCE, end)) } };
     await shop.execute({ update: { collection: 'orders', filter, update: { $set: { status: 'paid' } }, multi: true } });
   }
+  // The default rule would limit the query to the user's own orders.
+  await shop.cli('rules', 'set', 'orders', 'readonly');
   await awaitIdle(shop.pids);
   /** @type {(status: string) => Variant} */
-  const having = (status) => ({ query: () => ({ status }), count: FEW, encoding: 'identity' });
+  const having = (status) => ({ query: { status }, count: FEW, encoding: 'identity' });
   return alternate(shop, { fresh: having('refunded'), aged: having('unpaid') });
 }
 

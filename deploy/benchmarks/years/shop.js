@@ -25,6 +25,10 @@ class Shop extends Yunbase {
   #orders;
   /** @type {Promise<void> | undefined} */
   #pictures;
+  /** @type {import('../load/shop').User[]} The first owners of orders, if they sign in before the orders are loaded. */
+  activeUsers = [];
+  /** The orders have an index on each of these fields, followed by `createdAt`. */
+  indexed = ['_openid', 'status'];
 
   /** @param {Record<string, string>} options */
   constructor(options) {
@@ -35,7 +39,6 @@ class Shop extends Yunbase {
     this.pictures = this.orders / ORDERS_PER_PICTURE;
     /** The newest orders are unpaid. */
     this.firstUnpaid = this.orders - Math.min(UNPAID_MAX, this.orders / 2) - FEW;
-    this.key = `${this.dev.secretId}.${this.dev.secretKey}`;
   }
 
   /** @param {string[]} words */
@@ -55,7 +58,7 @@ class Shop extends Yunbase {
 
   /** @param {number} n The position of an order. */
   owner(n) {
-    return digest(`user ${n % this.users}`, 28);
+    return this.activeUsers[n % this.users]?.openid ?? digest(`user ${n % this.users}`, 28);
   }
 
   /**
@@ -83,7 +86,7 @@ class Shop extends Yunbase {
     const [collection, file] = ['orders', `${this.options.work}/orders.bson`];
     writeBson(file, this.orders, (n) => this.order(n));
     await this.execute({ createCollection: { collection } });
-    for (const path of ['_openid', 'status']) {
+    for (const path of this.indexed) {
       await this.execute({ createIndex: { collection, name: `by${path}`, fields: [{ path }, { path: 'createdAt' }] } });
     }
     await this.cli('db', 'import', collection, file);
