@@ -4,7 +4,7 @@
 /**
  * @typedef {{memory_mib: number, descriptors: number, cpu_us: number, disk_mib?: number, chunks_mib?: number, raft_mib?: number}} Usage A node with its workers.
  *   `cpu_us` counts from the previous sample, and `disk_mib` excludes the Raft log.
- * @typedef {{second: number, nodes: (Usage | null)[], live_mib?: number, files_mib?: number, calls: number, errors: number, p50_us: number | null, p99_us: number | null}} Sample
+ * @typedef {{second: number, nodes: (Usage & {by_kind?: Record<string, number>} | null)[], live_mib?: number, files_mib?: number, calls: number, errors: number, p50_us: number | null, p99_us: number | null}} Sample
  *   The interval that ends at `second`. A node that was down is null.
  * @typedef {{name: string, before: number, after: number, limit: number, passed: boolean}} Verdict
  */
@@ -22,6 +22,8 @@ const quantile = (values, share) => {
   const known = Float64Array.from(values.flatMap((value) => value ?? [])).sort();
   return known[Math.floor(known.length * share)] ?? NaN;
 };
+/** @type {(samples: Sample[], seconds: number, quarter: number) => Sample[]} */
+const quarterOf = (samples, seconds, quarter) => samples.filter(({ second }) => Math.ceil(4 * second / seconds) === quarter);
 
 /**
  * @param {Sample[]} samples
@@ -30,7 +32,7 @@ const quantile = (values, share) => {
  * @returns {Verdict[]}
  */
 function drift(samples, seconds, spared) {
-  const quarters = [2, 4].map((quarter) => samples.filter(({ second }) => Math.ceil(4 * second / seconds) === quarter));
+  const quarters = [2, 4].map((quarter) => quarterOf(samples, seconds, quarter));
   /** @type {(name: string, measure: (part: Sample[]) => number, limitOf?: (before: number) => number) => Verdict} */
   const judge = (name, measure, limitOf = (before) => GROWTH_MAX * before) => {
     const [before, after] = quarters.map(measure);
@@ -60,4 +62,16 @@ function drift(samples, seconds, spared) {
   ];
 }
 
-module.exports = { drift, sum };
+/**
+ * For each kind of a node's descriptors, the median of each quarter.
+ * @param {Sample[]} samples
+ * @param {number} seconds
+ * @param {number} node
+ */
+function descriptorsByQuarter(samples, seconds, node) {
+  const quarters = [1, 2, 3, 4].map((quarter) => quarterOf(samples, seconds, quarter).flatMap(({ nodes }) => nodes[node]?.by_kind ?? []));
+  const kinds = [...new Set(quarters.flat().flatMap(Object.keys))].sort();
+  return kinds.map((kind) => ({ kind, medians: quarters.map((part) => quantile(part.map((counts) => counts[kind] ?? 0), 0.5)) }));
+}
+
+module.exports = { descriptorsByQuarter, drift, sum };

@@ -8,6 +8,7 @@ const { setTimeout: sleep } = require('node:timers/promises');
 const { startStandIn } = require('../../../node/tests/wechat/stand-in');
 const { Cluster } = require('../busy-day/sides');
 const { parseOptions } = require('../load/compare');
+const { buildOf } = require('../report/build');
 const { imbalances } = require('./balance');
 const { Customers } = require('./customers');
 const { cyclesOf, runEvents } = require('./events');
@@ -24,6 +25,7 @@ const [SAMPLES_MAX, SAMPLE_SECONDS_MIN] = [720, 5];
 const LIVE_SAMPLES = 40;
 /** Covers an outage and the takeover of the run that it interrupted. */
 const TIMER_GAP_MS_MAX = 120_000;
+const INDEX_WAIT_MS = 1_200_000;
 
 const options = parseOptions(['yunbase', 'dev', 'work', 'out', 'port', 'rate', 'orders', 'functions', 'kept', 'prepare']);
 const seconds = Number(options.seconds);
@@ -65,6 +67,12 @@ async function prepare(wechat) {
 }
 
 /**
+ * The timer's query for overdue orders causes this index. The lists use the built-in one on `_openid`.
+ * @param {OpenShop} shop
+ */
+const hasIndex = async (shop) => (await shop.automaticIndexes()).some(({ name, state }) => name === 'auto_status_1_createdAt_1' && state === 'ready');
+
+/**
  * Each interval begins on time, whether or not the calls of earlier ones have ended.
  * @param {Customers} customers
  * @param {Clock} clock
@@ -100,6 +108,7 @@ const finalChecks = ({ shop, ledger, devices }, beganMs) => ({
     if (Object.keys(ledger.payments).length === 0) throw new Error('no order was paid');
   },
   'balance in the cluster': async () => imbalances(ledger, await shop.books()),
+  'automatic index': async () => (await hasIndex(shop) ? [] : ['it was removed']),
   async watches() {
     const errors = devices.flatMap(({ watchError }) => watchError ?? []);
     if (errors.length) return errors;
@@ -143,6 +152,8 @@ async function main() {
   process.on('exit', () => shop.nodes().forEach(({ dir }, at) => fs.copyFileSync(`${dir}/node.log`, `${options.out}/node${at + 1}.log`)));
   progress('deploying the functions');
   await shop.open(wechat);
+  progress('waiting for the automatic index');
+  await waitFor('the automatic index', () => hasIndex(shop), INDEX_WAIT_MS);
   progress('taking the first backup');
   const every = `${Math.max(60, Math.round(seconds / cyclesOf(seconds)))}s`;
   await shop.backup('schedule', 'set', '--every', every, '--keep', every);
@@ -163,7 +174,7 @@ async function main() {
     progress(`checking the ${name}`);
     checks[name] = await check().catch((error) => [error.message]) ?? [];
   }
-  const caption = `Measured with ${String(execFileSync(options.yunbase, ['--version'])).trim()} from ${new Date(beganMs).toISOString()}, for ${seconds} s `
+  const caption = `Measured with ${buildOf(options.yunbase).version} from ${new Date(beganMs).toISOString()}, for ${seconds} s `
     + `at ${options.rate} calls a second, on ${options.orders} orders. ${Object.keys(customers.ledger.payments).length} new orders were paid.`;
   const run = { caption, seconds, events, spared, kinds: customers.kinds, checks };
   save('run.json', JSON.stringify({ ...run, ledger: customers.ledger }));

@@ -3,10 +3,10 @@
 
 const { execFile } = require('node:child_process');
 const { once } = require('node:events');
-const fs = require('node:fs');
 const { promisify } = require('node:util');
 const { Worker, parentPort, workerData } = require('node:worker_threads');
-const { cpuUs, memoryMib, treeOf } = require('../load/cpu');
+const { cpuUs, memoryMib } = require('../load/cpu');
+const { descriptorsByKind } = require('./descriptors');
 const { sum } = require('./drift');
 
 /**
@@ -22,8 +22,8 @@ async function diskOf({ dir }) {
 /** @param {{pid: number}} node */
 function usageOf({ pid }) {
   try {
-    const descriptors = sum(treeOf([pid]).map((one) => fs.readdirSync(`/proc/${one.pid}/fd`).length));
-    return { pid, descriptors, cpu_us: cpuUs([pid]), memory_mib: memoryMib([pid]) };
+    const by_kind = descriptorsByKind(pid);
+    return { pid, descriptors: sum(Object.values(by_kind)), by_kind, cpu_us: cpuUs([pid]), memory_mib: memoryMib([pid]) };
   } catch {
     // The node is down, or one of its workers has just exited.
     return null;

@@ -2,7 +2,7 @@
 'use strict';
 
 const { integer, list, paragraphs, table } = require('../report/markdown');
-const { drift, sum } = require('./drift');
+const { descriptorsByQuarter, drift, sum } = require('./drift');
 
 /**
  * @typedef {object} Run
@@ -58,6 +58,8 @@ function report({ caption, seconds, samples, events, spared, kinds, checks }) {
     list(events.filter(({ error }) => error).map(({ kind, from, error }) => `the ${kind} at ${integer(from)} s failed: ${error}`)),
     table(['Drift', 'Second quarter', 'Last quarter', 'Limit', 'Within it'],
       verdicts.map(({ name, before, after, limit, passed }) => [name, ...[before, after, limit].map(integer), passed ? 'yes' : 'no'])),
+    table([`Descriptors of node ${spared + 1}`, 'First quarter', 'Second', 'Third', 'Last'],
+      descriptorsByQuarter(samples, seconds, spared).map(({ kind, medians }) => [kind, ...medians.map(integer)])),
     seconds < DRIFT_SECONDS_MIN ? `Drift does not fail a run of under ${DRIFT_SECONDS_MIN} s.` : '',
     list(results.map(([name, problems]) => `${name}: ${problems.length ? `FAILED (${problems.length}): ${problems.slice(0, PROBLEMS_SHOWN).join('; ')}` : 'passed'}`)),
   );

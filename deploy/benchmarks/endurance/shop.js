@@ -6,6 +6,7 @@ const { createHash } = require('node:crypto');
 const fs = require('node:fs');
 const { setTimeout: sleep } = require('node:timers/promises');
 const { promisify } = require('node:util');
+const { BSON } = require('../query-benchmark/driver');
 const { Shop } = require('../years/shop');
 
 const APP = { appid: 'wx0000000000000001', secret: 'benchmark' };
@@ -49,6 +50,9 @@ async function signIn(node, openid, n) {
 }
 
 class OpenShop extends Shop {
+  /** @type {string[]} The nodes choose the indexes. */
+  indexed = [];
+
   /** @param {number} n */
   owner(n) {
     // WeChat's openids begin with this letter.
@@ -64,6 +68,13 @@ class OpenShop extends Shop {
   /** @returns {{pid: number, peer: string, dir: string}[]} A restart changes the process id. */
   nodes() {
     return JSON.parse(fs.readFileSync(`${this.folder}/dev.json`, 'utf8')).nodes;
+  }
+
+  /** @returns {Promise<{collection: string, name: string, state: string}[]>} */
+  async automaticIndexes() {
+    /** @type {{name: string, automaticIndexes?: {name: string, state: string}[]}[]} */
+    const collections = BSON.EJSON.deserialize((await this.execute({ listCollections: {} })).described.documents);
+    return collections.flatMap(({ name, automaticIndexes = [] }) => automaticIndexes.map((index) => ({ ...index, collection: name })));
   }
 
   /** Asks one node for the position of the node that leads the environment's group. */
@@ -121,6 +132,7 @@ class OpenShop extends Shop {
   /** @param {import('./customers').WeChat} wechat */
   async open(wechat) {
     await this.configure(wechat);
+    await this.cli('policy', 'set', 'auto_indexes=true');
     for (const collection of ['items', 'receipts', 'ticks', 'payments']) await this.cli('db', 'collection', 'create', collection);
     // The function `wait` fills this collection, which is not part of the books.
     await this.cli('db', 'index', 'create', 'payments', 'at', '--ttl', '30');

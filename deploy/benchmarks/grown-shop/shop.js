@@ -7,7 +7,6 @@ const { Cluster } = require('../busy-day/sides');
 const { OpenShop, signIn, waitFor } = require('../endurance/shop');
 const { awaitIdle } = require('../load/cpu');
 const { writeBson } = require('../query-benchmark/data');
-const { BSON } = require('../query-benchmark/driver');
 const { writeApp } = require('./app');
 const { Data, INDEXES } = require('./data');
 const { offer, progress } = require('./load');
@@ -81,13 +80,6 @@ class GrownShop extends OpenShop {
     const seconds = (performance.now() - began) / 1000;
     progress(`built them in ${seconds.toFixed(1)} s`);
     return seconds;
-  }
-
-  /** @returns {Promise<{collection: string, name: string, state: string}[]>} */
-  async automaticIndexes() {
-    /** @type {{name: string, automaticIndexes?: {name: string, state: string}[]}[]} */
-    const collections = BSON.EJSON.deserialize((await this.execute({ listCollections: {} })).described.documents);
-    return collections.flatMap(({ name, automaticIndexes = [] }) => automaticIndexes.map((index) => ({ ...index, collection: name })));
   }
 
   stop() {

@@ -4,7 +4,8 @@
 const assert = require('node:assert/strict');
 const { test } = require('node:test');
 const { imbalances } = require('../endurance/balance');
-const { drift } = require('../endurance/drift');
+const { kindOf } = require('../endurance/descriptors');
+const { descriptorsByQuarter, drift } = require('../endurance/drift');
 const { report } = require('../endurance/report');
 
 const order = { _openid: 'ann', item: 'tea', count: 2, amount: 990 };
@@ -47,7 +48,7 @@ test('each lost, repeated or changed record is an imbalance', () => {
 
 /** Three samples for each quarter of two hours. Those from the position `from` on have changes, to node 1 and to the sample. */
 function samplesWith(ofNode, ofSample, from = 9) {
-  const usage = { memory_mib: 100, descriptors: 100, cpu_us: 1000, disk_mib: 1000, chunks_mib: 200, raft_mib: 20 };
+  const usage = { memory_mib: 100, descriptors: 100, cpu_us: 1000, disk_mib: 1000, chunks_mib: 200, raft_mib: 20, by_kind: { Sockets: 100 } };
   return Array.from({ length: 12 }, (_, n) => ({
     second: 600 * (n + 1), calls: 100, errors: 0, wrong: 0, failures: {}, live_mib: 500, files_mib: 200,
     nodes: [{ ...usage, ...(n >= from && ofNode) }, usage, usage], ...(n >= from && ofSample),
@@ -60,6 +61,13 @@ test('growth of over a fifth is drift, even if only the spared node has it', () 
   assert.deepEqual(drifted({ memory_mib: 121 }), ['Memory of node 1, MiB']);
   assert.deepEqual(drifted({ descriptors: 161 }), ['Descriptors of all nodes', 'Descriptors of node 1']);
   assert.deepEqual(drifted({ cpu_us: 1601 }), ['CPU time per call, µs']);
+});
+
+test('descriptors are reported by kind and quarter', () => {
+  assert.deepEqual(['/d/7.sst', '/d/8.blob', '/d/7.sst (deleted)', '/d/LOCK', 'socket:[5]', 'pipe:[6]'].map(kindOf),
+    ['RocksDB tables', 'RocksDB tables', 'Deleted files', 'Other files', 'Sockets', 'Pipes and event queues']);
+  assert.deepEqual(descriptorsByQuarter(samplesWith({ by_kind: { Sockets: 90, 'Deleted files': 4 } }), 7200, 0),
+    [{ kind: 'Deleted files', medians: [0, 0, 0, 4] }, { kind: 'Sockets', medians: [100, 100, 100, 90] }]);
 });
 
 test('the disk may grow only with live data, or briefly', () => {

@@ -27,5 +27,5 @@ PATH=$(dirname "$(command -v "$(worker_node)")"):$PATH node "$benchmarks/enduran
 TMPDIR=$work npm_config_offline=true "${isolated[@]}" bash -c '"$@"; exit $?' bash node "$benchmarks/endurance/main.js" \
   --yunbase "$yunbase" --dev "$work/cluster" --work "$work" --out "${BENCH_ENDURANCE_OUT:-$work/out}" --port "$port" \
   --seconds "$seconds" --rate "${BENCH_RATE:-100}" --orders "$orders" --functions "$functions" \
-  --kept "${YUNBASE_BENCH_DATA:+$YUNBASE_BENCH_DATA/endurance-$orders-$port}" --prepare "${BENCH_PREPARE:-}" &
+  --kept "${YUNBASE_BENCH_DATA:+$YUNBASE_BENCH_DATA/endurance-unindexed-$orders-$port}" --prepare "${BENCH_PREPARE:-}" &
 wait $!
