@@ -69,7 +69,7 @@ function drift(samples, seconds, spared) {
  * @param {number} node
  */
 function descriptorsByQuarter(samples, seconds, node) {
-  const quarters = [1, 2, 3, 4].map((quarter) => quarterOf(samples, seconds, quarter).flatMap(({ nodes }) => nodes[node]?.by_kind ?? []));
+  const quarters = [1, 2, 3, 4].map((quarter) => quarterOf(samples, seconds, quarter).flatMap(({ nodes }) => nodes[node] ?? []).map(({ by_kind }) => by_kind ?? {}));
   const kinds = [...new Set(quarters.flat().flatMap(Object.keys))].sort();
   return kinds.map((kind) => ({ kind, medians: quarters.map((part) => quantile(part.map((counts) => counts[kind] ?? 0), 0.5)) }));
 }
