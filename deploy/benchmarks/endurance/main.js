@@ -70,7 +70,8 @@ async function prepare(wechat) {
  * The timer's query for overdue orders causes this index. The lists use the built-in one on `_openid`.
  * @param {OpenShop} shop
  */
-const hasIndex = async (shop) => (await shop.automaticIndexes()).some(({ name, state }) => name === 'auto_status_1_createdAt_1' && state === 'ready');
+const hasIndex = async (shop) => !shop.hasAutomaticIndexes
+  || (await shop.automaticIndexes()).some(({ name, state }) => name === 'auto_status_1_createdAt_1' && state === 'ready');
 
 /**
  * Each interval begins on time, whether or not the calls of earlier ones have ended.

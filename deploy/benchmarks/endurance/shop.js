@@ -50,8 +50,9 @@ async function signIn(node, openid, n) {
 }
 
 class OpenShop extends Shop {
-  /** @type {string[]} The nodes choose the indexes. */
-  indexed = [];
+  isIndexed = false;
+  /** Releases before 0.5.0 have none. `configure` finds out. */
+  hasAutomaticIndexes = false;
 
   /** @param {number} n */
   owner(n) {
@@ -123,7 +124,8 @@ class OpenShop extends Shop {
     const file = this.#file;
     // As `yunbase setup` does.
     await this.cli('policy', 'preset', 'production');
-    await this.cli('policy', 'set', 'shared_workers=true', 'trace_payloads=false');
+    this.hasAutomaticIndexes = (await this.cli('policy', 'show')).includes('auto_indexes');
+    await this.cli('policy', 'set', 'shared_workers=true', 'trace_payloads=false', ...(this.hasAutomaticIndexes ? ['auto_indexes=true'] : []));
     await this.#useWeChat(url);
     await this.cli('auth', 'wechat', 'pay', 'set', credentials.mchId, '--certificate-serial', credentials.certificateSerial, '--public-key-id', credentials.publicKeyId,
       ...file('private-key', credentials.privateKey), ...file('api-v3-key', credentials.apiV3Key), ...file('public-key', credentials.publicKey));
@@ -132,7 +134,7 @@ class OpenShop extends Shop {
   /** @param {import('./customers').WeChat} wechat */
   async open(wechat) {
     await this.configure(wechat);
-    await this.cli('policy', 'set', 'auto_indexes=true');
+    if (!this.hasAutomaticIndexes) await this.indexOrders();
     for (const collection of ['items', 'receipts', 'ticks', 'payments']) await this.cli('db', 'collection', 'create', collection);
     // The function `wait` fills this collection, which is not part of the books.
     await this.cli('db', 'index', 'create', 'payments', 'at', '--ttl', '30');

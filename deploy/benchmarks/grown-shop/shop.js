@@ -46,8 +46,7 @@ class GrownShop extends OpenShop {
   async open(wechat, callers = this.data.callers) {
     progress('deploying the functions');
     await this.configure(wechat);
-    if ((await this.cli('policy', 'show')).includes('auto_indexes')) await this.cli('policy', 'set', 'auto_indexes=true');
-    else progress('warning: this build has no automatic indexes');
+    if (!this.hasAutomaticIndexes) progress('warning: this build has no automatic indexes');
     writeApp(`${this.options.work}/functions`);
     await this.cli('deploy', `${this.options.work}/functions`);
     progress(`signing ${callers} users in`);

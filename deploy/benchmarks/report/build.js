@@ -17,23 +17,20 @@ function buildOf(binary) {
 }
 
 /**
- * Throws unless all results are from one binary with a known commit. Rows that are saved separately name their own.
+ * Lists the results that are not from one binary with a known commit. Rows that are saved separately name their own.
  * @param {{suite: string, runs: import('./results').Run[]}[]} suites
  */
-function requireOneBuild(suites) {
+function buildWarnings(suites) {
   const builds = suites.flatMap(({ suite, runs }) => {
     const named = runs.filter((run) => run.name === 'version' || run.version);
-    if (!named.length || named.some(({ commit }) => !commit)) {
-      throw new Error(`a result of ${suite} names no commit; measure it again from a clean checkout, or with YUNBASE_BIN and YUNBASE_BIN_COMMIT`);
-    }
-    return named.map(({ commit, checksum }) => ({ suite, build: `commit ${commit} with checksum ${checksum}` }));
+    return named.length ? named.map(({ commit, checksum }) => ({ suite, build: commit && `commit ${commit} with checksum ${checksum}` })) : [{ suite, build: '' }];
   });
-  const [first] = builds;
-  const other = builds.find(({ build }) => build !== first.build);
-  if (other) {
-    throw new Error(`the results are from different builds: ${first.suite} from ${first.build}, and ${other.suite} from ${other.build}; `
-      + 'measure the older ones again, or delete them');
-  }
+  const first = builds.find(({ build }) => build);
+  return [...new Set(builds.flatMap(({ suite, build }) => {
+    if (!first || !build) return `a result of ${suite} names no commit; measure it again from a clean checkout, or with YUNBASE_BIN and YUNBASE_BIN_COMMIT`;
+    if (build === first.build) return [];
+    return `the results are from different builds: ${first.suite} from ${first.build}, and ${suite} from ${build}; measure the older ones again, or delete them`;
+  }))];
 }
 
-module.exports = { buildOf, requireOneBuild };
+module.exports = { buildOf, buildWarnings };

@@ -2,7 +2,7 @@
 'use strict';
 
 const fs = require('node:fs');
-const { buildOf, requireOneBuild } = require('./build');
+const { buildOf, buildWarnings } = require('./build');
 const { chart } = require('./chart');
 const { hasSection, paragraphs, replaceSection } = require('./markdown');
 const { Results } = require('./results');
@@ -46,7 +46,8 @@ const COMMANDS = {
     const reports = readAll(folder);
     const file = `${docs}/benchmarks.md`;
     let page = fs.readFileSync(file, 'utf8');
-    requireOneBuild(reports.filter(({ sections }) => Object.keys(sections).some((name) => hasSection(page, name))));
+    const published = reports.filter(({ sections }) => Object.keys(sections).some((name) => hasSection(page, name)));
+    for (const warning of buildWarnings(published)) console.error(`warning: ${warning}`);
     for (const [name, text] of reports.flatMap(({ sections }) => Object.entries(sections))) {
       if (!text) continue;
       if (hasSection(page, name)) page = replaceSection(page, name, text);

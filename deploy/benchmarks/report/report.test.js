@@ -67,17 +67,18 @@ test('publishing saved results writes each figure once and keeps other sections'
   assert.ok(hasChart);
 });
 
-test('only results of one build with a known commit are published', (t) => {
+test('results of several builds or of an unknown commit are published with a warning', (t) => {
   const page = section('summary', 'old') + section('memory', 'old') + section('faults', 'old');
-  assert.equal(publish(t, page, { faults: [{}] }).status, 0);
+  assert.doesNotMatch(publish(t, page, { faults: [{}] }).stderr, /warning|error/);
   for (const [options, message] of [
     [{ commit: '' }, /memory names no commit/],
     [{ faults: [{}, { commit: undefined }] }, /faults names no commit/],
     [{ faults: [{ commit: 'ffffffff' }] }, /different builds: memory from commit 0123abcd .* faults from commit ffffffff/],
     [{ faults: [{}, { checksum: '1' }] }, /different builds/],
   ]) {
-    const { stderr, ...result } = publish(t, page, options);
-    assert.deepEqual(result, { status: 1, page, hasChart: false });
+    const { status, stderr, page: published } = publish(t, page, options);
+    assert.equal(status, 0);
+    assert.match(published, /601\.5/);
     assert.match(stderr, message);
   }
 });

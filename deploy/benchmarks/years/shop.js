@@ -27,8 +27,8 @@ class Shop extends Yunbase {
   #pictures;
   /** @type {import('../load/shop').User[]} The first owners of orders, if they sign in before the orders are loaded. */
   activeUsers = [];
-  /** The orders have an index on each of these fields, followed by `createdAt`. */
-  indexed = ['_openid', 'status'];
+  /** Whether `withOrders` calls `indexOrders`. */
+  isIndexed = true;
 
   /** @param {Record<string, string>} options */
   constructor(options) {
@@ -82,13 +82,18 @@ class Shop extends Yunbase {
     return (this.#pictures ??= this.#loadPictures());
   }
 
+  async indexOrders() {
+    for (const path of ['_openid', 'status']) {
+      await this.execute({ createIndex: { collection: 'orders', name: `by${path}`, fields: [{ path }, { path: 'createdAt' }] } });
+    }
+    await this.awaitIndexes('orders');
+  }
+
   async #loadOrders() {
     const [collection, file] = ['orders', `${this.options.work}/orders.bson`];
     writeBson(file, this.orders, (n) => this.order(n));
     await this.execute({ createCollection: { collection } });
-    for (const path of this.indexed) {
-      await this.execute({ createIndex: { collection, name: `by${path}`, fields: [{ path }, { path: 'createdAt' }] } });
-    }
+    if (this.isIndexed) await this.indexOrders();
     await this.cli('db', 'import', collection, file);
     fs.rmSync(file);
     await awaitIdle(this.pids);
