@@ -12,6 +12,11 @@ const { waitFor } = require('./shop');
 const CYCLE_SECONDS_MAX = 600;
 /** A drill takes minutes, and no backup is pruned meanwhile. */
 const DRILL_EVERY_SECONDS_MIN = 1800;
+/**
+ * A drill yields to calls, so that of a large shop would fill the run. This keeps it within a quarter of an hour, and leaves time for a
+ * prune after its lock has expired.
+ */
+const DRILL_SECONDS_MAX = 840;
 /** Longer than a request waits for a quorum, and than the lease of a running call. */
 const OUTAGE_SECONDS_MAX = 20;
 
@@ -33,10 +38,13 @@ async function runEvents(shop, network, clock, seconds) {
   const events = [];
   let spared = -1;
 
-  /** @type {(kind: string, work: () => Promise<unknown>, node?: number) => Promise<void>} */
-  const record = async (kind, work, node) => {
+  /** @type {(name: string, work: () => Promise<unknown>, node?: number) => Promise<void>} */
+  const record = async (name, work, node) => {
     const from = clock.now();
-    const error = await work().then(() => undefined, (failure) => `${failure.message} ${failure.stdout ?? ''}`.replace(/\s+/g, ' '));
+    const failure = await work().then(() => undefined, (thrown) => thrown);
+    const isStopped = failure?.code === 'ABORT_ERR';
+    const kind = isStopped ? `stopped ${name}` : name;
+    const error = failure && !isStopped ? `${failure.message} ${failure.stdout ?? ''}`.replace(/\s+/g, ' ') : undefined;
     events.push({ kind, from, until: clock.now(), node, error });
     console.error(`${Math.round(from)} to ${Math.round(clock.now())} s: ${kind}${node ? ` of node ${node}` : ''}${error ? ` failed: ${error}` : ''}`);
   };
@@ -81,7 +89,7 @@ async function runEvents(shop, network, clock, seconds) {
   async function drill() {
     for (let second = 0; second < seconds && clock.now() < seconds; second += Math.max(DRILL_EVERY_SECONDS_MIN, seconds / 4)) {
       await clock.reach(second + 0.05 * cycleSeconds);
-      await record('drill', () => shop.backup('drill'));
+      await record('drill', () => shop.backupUntil(AbortSignal.timeout(1000 * DRILL_SECONDS_MAX), ['drill']));
     }
   }
 

@@ -28,7 +28,7 @@ const PANELS = [
 function plot({ samples, events, seconds }) {
   const x = (/** @type {number} */ second) => Math.round(LEFT + (RIGHT - LEFT) * Math.min(1, second / seconds));
   /** @type {(event: import('./events').Event, top: number, height: number) => string} */
-  const band = ({ kind, from, until }, top, height) => box(x(from), top, Math.max(1, x(until) - x(from)), height, EVENT_COLORS[kind]);
+  const band = ({ kind, from, until }, top, height) => box(x(from), top, Math.max(1, x(until) - x(from)), height, EVENT_COLORS[kind.replace('stopped ', '')]);
   /** @type {(at: number, y: number, label: string, color: string) => string} */
   const legend = (at, y, label, color) => box(RIGHT - 350 + 90 * at, y - 10, 10, 10, color) + text(RIGHT - 335 + 90 * at, y, label);
 
@@ -41,7 +41,7 @@ function plot({ samples, events, seconds }) {
     const y = (/** @type {number} */ value) => Math.round(top + PLOT_HEIGHT * (1 - scale(value) / scale(ticks[ticks.length - 1])));
     return [
       text(LEFT, top - 16, title, 'font-weight="bold"'),
-      ...events.map((event) => (event.node ? band(event, top, PLOT_HEIGHT) : band(event, top - (event.kind === 'drill' ? 4 : 8), 3))),
+      ...events.map((event) => (event.node ? band(event, top, PLOT_HEIGHT) : band(event, top - (event.kind.endsWith('drill') ? 4 : 8), 3))),
       ...ticks.map((tick) => box(LEFT, y(tick), RIGHT - LEFT, 1, COLORS.grid) + text(LEFT - 6, y(tick) + 4, String(tick), 'text-anchor="end"')),
       ...[0, 1, 2, 3, 4].map((quarter) => quarter * seconds / 4).map((second) =>
         box(x(second), top, 1, PLOT_HEIGHT, COLORS.grid) + text(x(second), top + PLOT_HEIGHT + 17, `${Number((second / 60).toFixed(2))} min`, 'text-anchor="middle"')),

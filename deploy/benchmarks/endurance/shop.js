@@ -143,14 +143,20 @@ class OpenShop extends Shop {
     await this.cli('deploy', `${this.options.work}/functions`);
   }
 
+  /** @param {string[]} words */
+  backup(...words) {
+    return this.backupUntil(undefined, words);
+  }
+
   /**
    * Runs `yunbase backup`, and waits while a prune has locked the repository.
+   * @param {AbortSignal | undefined} signal
    * @param {string[]} words
    */
-  async backup(...words) {
+  async backupUntil(signal, words) {
     for (const deadline = performance.now() + LOCK_WAIT_MS; ; await sleep(5000)) {
       try {
-        return await this.cli('backup', ...words);
+        return await this.cliUntil(signal, ['backup', ...words]);
       } catch (/** @type {any} */ error) {
         if (error.code !== 5 || !error.stderr.includes('locked') || performance.now() > deadline) throw error;
       }

@@ -42,8 +42,16 @@ class Shop extends Yunbase {
   }
 
   /** @param {string[]} words */
-  async cli(...words) {
-    const { stdout } = await promisify(execFile)(this.options.yunbase, [...words, '--target', this.folder], { maxBuffer: Infinity });
+  cli(...words) {
+    return this.cliUntil(undefined, words);
+  }
+
+  /**
+   * @param {AbortSignal | undefined} signal Ends the command.
+   * @param {string[]} words
+   */
+  async cliUntil(signal, words) {
+    const { stdout } = await promisify(execFile)(this.options.yunbase, [...words, '--target', this.folder], { maxBuffer: Infinity, signal });
     return stdout;
   }
 
