@@ -143,7 +143,7 @@ impl Auth {
         let linked: Vec<_> = links(&identities)
             .filter(|one| one.provider == named.provider)
             .collect();
-        self.unlink(scope, &self.require_user(scope, uid).await?, &linked)
+        self.unlink(scope, &self.require_user(scope, uid).await?, &linked, None)
             .await?;
         self.end_sessions(scope, uid, None).await.map(|_| true)
     }

@@ -14,6 +14,7 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use tokio::sync::Semaphore;
 use yunbase_base::call::LoginType;
+use yunbase_base::collections::SESSIONS;
 use yunbase_net::outbound::{Outbound, OutboundError};
 
 use crate::contact::Contact;
@@ -22,7 +23,7 @@ use crate::limits::AuthLimits;
 use crate::owners::{openids, other_method};
 use crate::records::{GRANTS, GrantRecord, IdentityRecord, USERS, UserRecord, WechatRecord};
 use crate::store::Scope;
-use crate::users::{Identity, OPENID_PREFIX};
+use crate::users::{CUSTOM_PREFIX, Identity, OPENID_PREFIX};
 use crate::{Auth, random};
 
 /// WeChat's error for a login code that was exchanged before.
@@ -379,12 +380,14 @@ impl Auth {
         self.require_no_restore_since(scope, last_restore).await
     }
 
-    /// Takes the identities of one provider away from a user, who keeps the documents.
+    /// Takes the identities of one provider away from a user, who keeps the documents. The sessions that began by that
+    /// method end, except `caller`.
     pub(super) async fn unlink(
         &self,
         scope: &Scope,
         user: &UserRecord,
         linked: &[&IdentityRecord],
+        caller: Option<&str>,
     ) -> AuthResult<()> {
         let last_restore = self.require_no_hold(scope).await?;
         let is_owner = |identity: &&IdentityRecord| {
@@ -403,9 +406,19 @@ impl Auth {
                 .update::<UserRecord>(scope, USERS, doc! { "_id": &user.uid }, unset)
                 .await?;
         }
+        let method = match linked.iter().any(|one| one.id.starts_with(CUSTOM_PREFIX)) {
+            true => LoginType::Custom,
+            false => LoginType::Wechat,
+        };
+        let sessions = doc! { "uid": &user.uid, "login_type": method.as_str(), "_id": { "$ne": caller.unwrap_or_default() } };
+        // A failed request cannot be repeated once the identities are gone, and until then they can begin sessions.
+        self.store
+            .remove(scope, SESSIONS, sessions.clone(), true)
+            .await?;
         for identity in linked {
             self.release(scope, &identity.id, &user.uid).await?;
         }
+        self.store.remove(scope, SESSIONS, sessions, true).await?;
         let left = self.identities(scope, &user.uid).await?;
         if openids(&left).is_empty() {
             let method = other_method(&left);

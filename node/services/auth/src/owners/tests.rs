@@ -12,7 +12,9 @@ use yunbase_docdb_core::op::{IndexField, IndexSpec, Op};
 use super::*;
 use crate::Credentials;
 use crate::records::GrantRecord;
+use crate::sessions::SignIn;
 use crate::testing::auth_node;
+use crate::users::Identity;
 
 const OPENID: &str = "o-1";
 
@@ -156,7 +158,7 @@ async fn a_finishing_restore_refuses_an_unlink_until_its_hold_ends() {
         .insert(&cluster, lifecycle::RESTORES, &restore)
         .await;
     assert!(inserted.unwrap());
-    let refused = auth.unlink(&shop.at(), &user, &linked).await;
+    let refused = auth.unlink(&shop.at(), &user, &linked, None).await;
     assert_eq!(refused.unwrap_err().reason, Reason::Unavailable);
     assert_eq!(shop.owners("orders"), [OPENID]);
 
@@ -173,7 +175,7 @@ async fn a_finishing_restore_refuses_an_unlink_until_its_hold_ends() {
     shop.fixture.pass(Hold::LIFE.as_millis() as i64);
     let refused = auth.require_no_restore_since(&shop.at(), earlier).await;
     assert_eq!(refused.unwrap_err().reason, Reason::Unavailable);
-    auth.unlink(&shop.at(), &user, &linked).await.unwrap();
+    auth.unlink(&shop.at(), &user, &linked, None).await.unwrap();
     assert_eq!(shop.owners("orders"), [uid]);
 }
 
@@ -229,7 +231,16 @@ async fn documents_and_files_follow_a_link_and_an_unlink() {
         .iter()
         .filter(|one| one.provider.is_some())
         .collect();
-    shop.auth.unlink(&shop.at(), &user, &linked).await.unwrap();
+    let other_phone = shop.sign_in_by_wechat().await;
+    let caller = by_wechat.refresh_token.split('.').next();
+    shop.auth
+        .unlink(&shop.at(), &user, &linked, caller)
+        .await
+        .unwrap();
+    for (session, continues) in [(&other_phone, false), (&renewed, true)] {
+        let refreshed = shop.auth.refresh(&shop.at(), &session.refresh_token).await;
+        assert_eq!(refreshed.is_ok(), continues);
+    }
     let still = shop
         .auth
         .end_user(&shop.at(), &by_wechat.access_token)
@@ -246,6 +257,27 @@ async fn documents_and_files_follow_a_link_and_an_unlink() {
     assert_eq!(shop.owners("orders"), [uid; 150]);
     assert_eq!(shop.fixture.documents(ENV, "teams"), [team(uid)]);
     assert_eq!(shop.owners("later"), [OPENID], "it is the next user's");
+}
+
+#[tokio::test]
+async fn unlinking_a_custom_id_ends_only_its_sessions() {
+    let shop = Shop::new().await;
+    let (auth, scope, uid) = (&shop.auth, shop.at(), shop.alice.sub.as_str());
+    shop.link().await;
+    let by_wechat = shop.sign_in_by_wechat().await;
+    let custom = Identity::Custom("crm-7".to_owned());
+    assert!(auth.claim(&scope, &custom, uid).await.unwrap());
+    let user = auth.require_user(&scope, uid).await.unwrap();
+    let by_ticket = auth
+        .begin_session(&scope, &user, SignIn::by(LoginType::Custom))
+        .await
+        .unwrap();
+
+    let identities = auth.identities(&scope, uid).await.unwrap();
+    let linked = identities.iter().find(|one| one.id == custom.id()).unwrap();
+    auth.unlink(&scope, &user, &[linked], None).await.unwrap();
+    assert!(shop.openid_of(&by_ticket).await.is_err());
+    assert!(shop.openid_of(&by_wechat).await.is_ok());
 }
 
 #[tokio::test]

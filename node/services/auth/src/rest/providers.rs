@@ -109,6 +109,7 @@ pub(super) async fn unbind(auth: &Auth, request: &Request, provider: &str) -> Au
     }
     auth.authorize_change(scope, (&user, &caller.session), Change::Wechat, None)
         .await?;
-    auth.unlink(scope, &user, &linked).await?;
+    auth.unlink(scope, &user, &linked, Some(&caller.session))
+        .await?;
     Ok(json!({}))
 }

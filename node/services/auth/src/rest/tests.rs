@@ -503,6 +503,10 @@ async fn wechat_is_linked_to_a_user_and_taken_away_again() {
     let unbind = "/v1/user/provider/wx1";
     let done = client.call("DELETE", unbind, Some(token(&alice)), "").await;
     assert_eq!(done, (StatusCode::OK, json!({})));
+    let ended = client
+        .call("GET", "/v1/user/me", Some(token(&signed_in)), "")
+        .await;
+    assert_eq!(ended.0, StatusCode::UNAUTHORIZED);
     let gone = client.call("DELETE", unbind, Some(token(&alice)), "").await;
     refused(&gone, 404, "not_found", 5);
     let (_, other) = client.post("/v1/signin/with/provider", grant().await).await;
