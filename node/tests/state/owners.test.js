@@ -11,7 +11,9 @@ const { PASSWORD, Shop } = require('./shop');
 
 const shop = new Shop(Shop.site(26560));
 const env = 'prod';
-const NAMES = ['annie', 'bella', 'carol', 'daisy', 'ellen', 'fiona', 'grace', 'helen', 'irene'];
+const NAMES = ['annie', 'bella', 'carol', 'daisy', 'ellen', 'fiona', 'grace', 'helen', 'irene', 'julia'];
+/** They sign up after the restored moment. At that moment, the second openid was Julia's. */
+const BANNED = ['o-vandal', 'o-julia'];
 const users = {};
 let at, cluster, successor;
 
@@ -38,8 +40,18 @@ async function exportedOrders(id) {
 
 /** The owners of the orders under their present `_openid`. */
 const expected = () => ({
-  annie: uid('annie'), bella: 'o-carol', carol: uid('carol'), daisy: 'o-ellen', ellen: 'o-daisy', fiona: uid('fiona'), grace: uid('grace'), irene: uid('irene'), plain: 'o-plain',
+  annie: uid('annie'), bella: 'o-carol', carol: uid('carol'), daisy: 'o-ellen', ellen: 'o-daisy', fiona: uid('fiona'), grace: uid('grace'), irene: uid('irene'),
+  julia: uid('julia'), plain: 'o-plain',
 });
+
+async function assertBansHold() {
+  for (const openid of BANNED) {
+    await assert.rejects(shop.signIn(openid), /user_blocked/);
+    await cli('user', 'enable', openid);
+    const session = await shop.signIn(openid);
+    assert.deepEqual([session.sub, await ordersOf(session)], [uid(openid), []]);
+  }
+}
 
 before(async () => {
   await shop.site.bootstrap();
@@ -61,7 +73,11 @@ before(async () => {
   const listed = await shop.site.rows('backup', 'list', '--all');
   [at, { cluster }] = [listed.find(({ environment }) => environment === env).until, listed[0]];
 
-  for (const name of ['annie', 'carol', 'daisy', 'ellen', 'fiona', 'helen', 'irene']) await unlink(name);
+  for (const name of ['annie', 'carol', 'daisy', 'ellen', 'fiona', 'helen', 'irene', 'julia']) await unlink(name);
+  for (const openid of BANNED) {
+    users[openid] = await shop.signIn(openid);
+    await cli('user', 'disable', uid(openid));
+  }
   successor = await shop.signIn('o-annie');
   await link(users.bella, 'o-carol');
   await link(await signIn('daisy'), 'o-ellen');
@@ -106,6 +122,8 @@ test('after a whole restore, an openid names only the user who has it now', asyn
   for (const openid of ['o-annie', 'o-fiona']) assert.deepEqual(await ordersOf(await shop.signIn(openid)), []);
 });
 
+test('a user who signed up and was disabled after the moment stays disabled', assertBansHold);
+
 test('a new cluster takes the unlinking from the newest backup, and no later link', async () => {
   await shop.replace();
   await restore('--cluster', cluster);
@@ -114,3 +132,5 @@ test('a new cluster takes the unlinking from the newest backup, and no later lin
   await shop.site.refuses(['user', 'export', 'o-annie', '--out', path.join(scratch, 'o-annie')], 4, /no user/);
   for (const openid of ['o-annie', 'o-carol', 'o-fiona']) assert.deepEqual(await ordersOf(await shop.signIn(openid)), []);
 });
+
+test('a new cluster takes those bans from the newest backup', assertBansHold);

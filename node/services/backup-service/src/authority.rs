@@ -39,7 +39,7 @@ const VERSION: &str = "credential_version";
 
 #[derive(Clone, Copy)]
 enum Pass {
-    /// Gives the restored users their present credentials.
+    /// Gives the restored users their present credentials, and adds the users who have signed up and been disabled since.
     Credentials,
     /// Gives the restored users their present identities.
     AddedIdentities,
@@ -397,7 +397,7 @@ impl Reconciliation<'_> {
             .look_up(other, collection, &page.records, "_id")
             .await?;
         let owners = self.look_up(other, USERS, &page.records, "uid").await?;
-        let (mut writes, mut orphans) = (Vec::new(), Vec::new());
+        let (mut writes, mut orphans, mut banned) = (Vec::new(), Vec::new(), Vec::new());
         for record in &page.records {
             let id = text(record, "_id");
             let (counterpart, owner) = (counterparts.get(id), owners.get(text(record, "uid")));
@@ -407,6 +407,10 @@ impl Reconciliation<'_> {
                     merged if merged == *user => continue,
                     merged => Some(raw(&merged)?),
                 },
+                (Pass::Credentials, None) if is_disabled(record) => {
+                    banned.push(record.clone());
+                    continue;
+                }
                 (Pass::AddedIdentities, _) if has_owner && counterpart != Some(record) => {
                     Some(raw(record)?)
                 }
@@ -434,6 +438,7 @@ impl Reconciliation<'_> {
             });
         }
         self.cluster.write(self.area, None, writes).await?;
+        Box::pin(self.keep_bans(present, &banned)).await?;
         if !orphans.is_empty() {
             // An area that was cleared or adopted meanwhile has no users at all.
             self.cluster

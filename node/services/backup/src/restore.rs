@@ -3,6 +3,7 @@
 //! Everything is written to a hidden area first and replaces the environment in one step, so a restore that fails changes
 //! nothing. Each page and each segment is a step; the cluster records how many are done, from where a restore resumes.
 
+mod bans;
 mod blocks;
 mod catalog;
 mod choose;
@@ -40,6 +41,7 @@ use yunbase_protocol::proto::{
     RestorePlan,
 };
 
+pub use self::bans::records_of_ban;
 use self::blocks::Blocks;
 use self::catalog::{Catalog, Tracked};
 use self::choose::{Choice, choose};

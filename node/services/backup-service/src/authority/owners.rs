@@ -82,7 +82,7 @@ impl Account {
     }
 }
 
-fn written(
+pub(super) fn written(
     collection: &str,
     id: &str,
     record: &impl serde::Serialize,

@@ -6,7 +6,7 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use yunbase_auth::records::{IDENTITIES, IdentityRecord, USERS};
 use yunbase_auth::removed_users::RemovedUser;
-use yunbase_backup::{ERASURE_PREFIX, UNHANDLED_PREFIX, Unhandled};
+use yunbase_backup::{ERASURE_PREFIX, UNHANDLED_PREFIX, Unhandled, records_of_ban};
 use yunbase_base::call::{Failure, Retry, malformed};
 use yunbase_base::clock::now_ms;
 use yunbase_base::error_code::ErrorCode;
@@ -16,6 +16,7 @@ use yunbase_cluster::personal_data::Erasure;
 use yunbase_docdb_core::op::{Op, OpReply};
 use yunbase_docdb_core::transaction::WrittenDocument;
 
+use super::owners::written;
 use super::{Reconciliation, text};
 use crate::scope;
 
@@ -119,6 +120,24 @@ impl Reconciliation<'_> {
         }
         self.cluster.write(self.area, None, writes).await?;
         Ok(page.next)
+    }
+
+    /// `users` are disabled in `present`, and the area lacks them.
+    pub(super) async fn keep_bans(
+        &self,
+        present: &Scope,
+        users: &[Document],
+    ) -> Result<(), Failure> {
+        let identities = self
+            .find_all(present, IDENTITIES, "uid", ids(users))
+            .await?;
+        let mut writes = Vec::new();
+        for user in users {
+            for (collection, record) in records_of_ban(user, &identities) {
+                writes.push(written(collection, text(&record, "_id"), &record)?);
+            }
+        }
+        self.cluster.write(self.area, None, writes).await
     }
 
     pub(super) async fn remember_removed(&self, filter: Document, after: Vec<u8>) -> Next {

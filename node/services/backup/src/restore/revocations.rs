@@ -1,6 +1,6 @@
 //! Applies the revocations from after the restored moment that only the repository knows, because the cluster has been lost.
 //!
-//! The end of the backup's timeline stands in for the present. Nothing that it has added is taken, because the moment may have
+//! The end of the backup's timeline stands in for the present. No access that it has added is taken, because the moment may have
 //! been chosen to precede a break-in.
 
 use std::collections::HashMap;
@@ -12,6 +12,7 @@ use yunbase_base::collections::SESSIONS;
 use yunbase_base::state::{self, REMOVED_USERS};
 use yunbase_docdb_core::manage::restore_area;
 
+use super::bans::records_of_ban;
 use super::losses::Losses;
 use super::notes::{USERS, documents_of, text_of};
 use super::{Restore, settings_at};
@@ -23,7 +24,7 @@ use crate::timeline;
 
 /// A field of a restored user who unlinked the WeChat account after the moment. The node moves the documents, and removes it.
 pub const GAVE_UP_OPENID: &str = "gave_up_openid";
-const IDENTITIES: &str = "_sys.identities";
+pub(super) const IDENTITIES: &str = "_sys.identities";
 const VERSION: &str = "credential_version";
 
 /// The documents of some collections, by collection and id.
@@ -141,6 +142,29 @@ fn revoked(latest: &Latest, collection: &str, document: &[u8]) -> Option<Kind> {
     }
 }
 
+/// The disabled users, by uid.
+fn disabled_users(latest: &Latest) -> HashMap<String, Document> {
+    let users = latest.get(USERS).into_iter().flatten();
+    users
+        .filter_map(|(uid, user)| Some((uid.clone(), parsed(user)?)))
+        .filter(|(_, user)| user.get_bool("disabled").unwrap_or(false))
+        .collect()
+}
+
+/// What to write for the disabled users whom the restored moment lacks.
+fn bans(latest: &Latest, users: &HashMap<String, Document>) -> Vec<(&'static str, Kind)> {
+    let all = latest.get(IDENTITIES).into_iter().flat_map(HashMap::values);
+    let identities: Vec<Document> = all
+        .filter(|one| text_of(one, "uid").is_some_and(|uid| users.contains_key(&uid)))
+        .filter_map(|one| parsed(one))
+        .collect();
+    users
+        .values()
+        .flat_map(|user| records_of_ban(user, &identities))
+        .filter_map(|(collection, record)| Some((collection, put(record.to_vec().ok()?))))
+        .collect()
+}
+
 /// Removes the documents of a list that `later` lacks, and the roles that it has taken from an operator.
 fn keep_common(list: Option<&mut Bson>, later: Option<&Bson>) {
     let (Some(Bson::Array(list)), later) = (list, later.and_then(Bson::as_array)) else {
@@ -220,23 +244,28 @@ impl Restore {
             .map(|row| row.name)
             .chain([USERS, IDENTITIES])
             .collect();
-        names.retain(|name| self.collections.contains_key(*name));
         let latest = match read(&newest, &[&names[..], &[REMOVED_USERS]].concat()).await {
             Ok(latest) => latest,
             Err(error) => return error.into_damage().map(drop),
         };
+        names.retain(|name| self.collections.contains_key(*name));
+        let mut lacking = disabled_users(&latest);
         // Between the numbers of the loading and of the marker.
         let (loader, area) = (self.loader(1 << 61), restore_area(&self.id.env));
         for name in names {
             let mut pages = self.cluster.documents(&area, name);
             while let Some(page) = pages.try_next().await? {
+                for user in page.iter().filter(|_| name == USERS) {
+                    lacking.remove(&text_of(&user.document, "_id").unwrap_or_default());
+                }
                 let changes = page
                     .iter()
                     .filter_map(|one| Some((name, revoked(&latest, name, &one.document)?)));
                 loader.changes(changes.collect()).await?;
             }
         }
-        Ok(())
+        let changes = bans(&latest, &lacking);
+        loader.changes(changes).await
     }
 
     /// Whether the restore has all that `chain` has.
