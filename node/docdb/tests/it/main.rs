@@ -9,3 +9,5 @@ mod generate;
 mod key_order;
 mod mingo;
 mod mongod;
+#[cfg(target_os = "linux")]
+mod open_files;
