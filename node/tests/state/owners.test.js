@@ -12,7 +12,7 @@ const { PASSWORD, Shop } = require('./shop');
 const shop = new Shop(Shop.site(26560));
 const env = 'prod';
 const NAMES = ['annie', 'bella', 'carol', 'daisy', 'ellen', 'fiona', 'grace', 'helen', 'irene', 'julia'];
-/** They sign up after the restored moment. At that moment, the second openid was Julia's. */
+/** They sign up after the restored moment. The first takes Fiona's name, and the second Julia's openid. */
 const BANNED = ['o-vandal', 'o-julia'];
 const users = {};
 let at, cluster, successor;
@@ -45,6 +45,8 @@ const expected = () => ({
 });
 
 async function assertBansHold() {
+  assert.equal((await signIn('fiona')).sub, uid('fiona'));
+  assert.equal((await shop.site.rows('user', 'list')).filter(({ username }) => username === 'fiona').length, 1);
   for (const openid of BANNED) {
     await assert.rejects(shop.signIn(openid), /user_blocked/);
     await cli('user', 'enable', openid);
@@ -74,15 +76,17 @@ before(async () => {
   [at, { cluster }] = [listed.find(({ environment }) => environment === env).until, listed[0]];
 
   for (const name of ['annie', 'carol', 'daisy', 'ellen', 'fiona', 'helen', 'irene', 'julia']) await unlink(name);
-  for (const openid of BANNED) {
-    users[openid] = await shop.signIn(openid);
-    await cli('user', 'disable', uid(openid));
-  }
   successor = await shop.signIn('o-annie');
   await link(users.bella, 'o-carol');
   await link(await signIn('daisy'), 'o-ellen');
   await link(await signIn('ellen'), 'o-daisy');
   for (const name of ['fiona', 'grace', 'plain']) await cli('user', 'delete', uid(name));
+  await shop.rpc('Auth/CreateUser', { env, username: 'fiona', password: PASSWORD });
+  await link(await signIn('fiona'), 'o-vandal');
+  for (const openid of BANNED) {
+    users[openid] = await shop.signIn(openid);
+    await cli('user', 'disable', uid(openid));
+  }
   await cli('user', 'erase', 'helen', '--yes');
   await shop.signIn('o-irene');
   await cli('user', 'erase', 'o-irene', '--yes');

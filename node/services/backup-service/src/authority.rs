@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use tonic::Status;
 use yunbase_auth::owners::MOVE_PREFIX;
 use yunbase_auth::records::{IDENTITIES, USERS};
-use yunbase_backup::{CLUSTER, OTHER_HISTORY};
+use yunbase_backup::{CLUSTER, KEPT_BY, OTHER_HISTORY};
 use yunbase_base::call::{Failure, KeyDirectory as _};
 use yunbase_base::clock::now_ms;
 use yunbase_base::cluster::lifecycle::Deletion;
@@ -398,11 +398,17 @@ impl Reconciliation<'_> {
             .await?;
         let owners = self.look_up(other, USERS, &page.records, "uid").await?;
         let (mut writes, mut orphans, mut banned) = (Vec::new(), Vec::new(), Vec::new());
+        let is_kept = |user: &Document| {
+            user.get_str(KEPT_BY)
+                .is_ok_and(|plan| plan == self.area.plan)
+        };
         for record in &page.records {
             let id = text(record, "_id");
             let (counterpart, owner) = (counterparts.get(id), owners.get(text(record, "uid")));
             let has_owner = owner.is_some();
             let document = match (pass, counterpart) {
+                (Pass::Credentials, Some(user)) if is_kept(user) => continue,
+                (Pass::AddedIdentities, _) if owner.is_some_and(is_kept) => continue,
                 (Pass::Credentials, Some(user)) => match with_credentials(user.clone(), record) {
                     merged if merged == *user => continue,
                     merged => Some(raw(&merged)?),

@@ -133,7 +133,7 @@ impl Reconciliation<'_> {
             .await?;
         let mut writes = Vec::new();
         for user in users {
-            for (collection, record) in records_of_ban(user, &identities) {
+            for (collection, record) in records_of_ban(user, &identities, &self.area.plan) {
                 writes.push(written(collection, text(&record, "_id"), &record)?);
             }
         }

@@ -152,7 +152,11 @@ fn disabled_users(latest: &Latest) -> HashMap<String, Document> {
 }
 
 /// What to write for the disabled users whom the restored moment lacks.
-fn bans(latest: &Latest, users: &HashMap<String, Document>) -> Vec<(&'static str, Kind)> {
+fn bans(
+    latest: &Latest,
+    users: &HashMap<String, Document>,
+    plan: &str,
+) -> Vec<(&'static str, Kind)> {
     let all = latest.get(IDENTITIES).into_iter().flat_map(HashMap::values);
     let identities: Vec<Document> = all
         .filter(|one| text_of(one, "uid").is_some_and(|uid| users.contains_key(&uid)))
@@ -160,7 +164,7 @@ fn bans(latest: &Latest, users: &HashMap<String, Document>) -> Vec<(&'static str
         .collect();
     users
         .values()
-        .flat_map(|user| records_of_ban(user, &identities))
+        .flat_map(|user| records_of_ban(user, &identities, plan))
         .filter_map(|(collection, record)| Some((collection, put(record.to_vec().ok()?))))
         .collect()
 }
@@ -264,7 +268,7 @@ impl Restore {
                 loader.changes(changes.collect()).await?;
             }
         }
-        let changes = bans(&latest, &lacking);
+        let changes = bans(&latest, &lacking, &self.id.plan);
         loader.changes(changes).await
     }
 
