@@ -24,6 +24,10 @@ const link = async (session, openid) => shop.request(`/auth/v1/user/provider/bin
 const owners = async (collection) => Object.fromEntries((await shop.site.documents(collection)).map(({ _id, _openid }) => [_id, _openid]));
 const ordersOf = async (session) => (await shop.documents(session.access_token, 'orders')).list.map(({ _id }) => _id);
 const members = async () => (await shop.site.documents('teams'))[0].members;
+const ANONYMOUS = {
+  device: () => shop.request(`/auth/v1/signin/anonymously?client_id=${env}`, {}, undefined, { 'x-device-id': 'the-device-of-a-vandal' }),
+  wechat: async () => shop.auth('signin/anonymously', await shop.grant('o-masked')),
+};
 const restore = (...words) => cli('backup', 'restore', '--at', at, ...words, '--yes');
 
 async function unlink(name) {
@@ -53,12 +57,18 @@ async function assertBansHold() {
     const session = await shop.signIn(openid);
     assert.deepEqual([session.sub, await ordersOf(session)], [uid(openid), []]);
   }
+  for (const [name, visit] of Object.entries(ANONYMOUS)) {
+    await assert.rejects(visit(), /user_blocked/, name);
+    await cli('user', 'enable', uid(name));
+    assert.equal((await visit()).sub, uid(name));
+  }
 }
 
 before(async () => {
   await shop.site.bootstrap();
   shop.outside = await startOutside();
   await shop.connectWechat();
+  await cli('policy', 'set', 'sign_in.anonymous=true');
   for (const collection of ['orders', 'teams']) await shop.rpc('Data/Execute', { env, createCollection: { collection } });
   for (const username of NAMES) {
     await shop.rpc('Auth/CreateUser', { env, username, password: PASSWORD });
@@ -86,6 +96,10 @@ before(async () => {
   for (const openid of BANNED) {
     users[openid] = await shop.signIn(openid);
     await cli('user', 'disable', uid(openid));
+  }
+  for (const [name, visit] of Object.entries(ANONYMOUS)) {
+    users[name] = await visit();
+    await cli('user', 'disable', uid(name));
   }
   await cli('user', 'erase', 'helen', '--yes');
   await shop.signIn('o-irene');

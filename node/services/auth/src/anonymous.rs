@@ -119,7 +119,7 @@ impl Auth {
     }
 
     /// The last check before a deletion: the user is still anonymous, and has not used a session since `since_ms`. A sign-in
-    /// succeeds even if its visit cannot be recorded.
+    /// succeeds even if its visit cannot be recorded. A disabled user stays, because the deletion would lift the ban.
     async fn is_abandoned(&self, scope: &Scope, uid: &str, since_ms: i64) -> AuthResult<bool> {
         let search = Search {
             filter: doc! { "uid": uid, "refreshed_at_ms": { "$gte": since_ms } },
@@ -128,7 +128,7 @@ impl Auth {
         };
         let sessions: Vec<Document> = self.store.find(scope, SESSIONS, search).await?;
         let user = self.user(scope, uid).await?;
-        Ok(sessions.is_empty() && user.is_some_and(|user| user.anonymous))
+        Ok(sessions.is_empty() && user.is_some_and(|user| user.anonymous && !user.disabled))
     }
 }
 
@@ -159,6 +159,10 @@ mod tests {
         let devices = ["a".repeat(32), "b".repeat(32)];
         let (gone, regular) = (visit(&devices[0]).await, visit(&devices[1]).await);
         let named = auth.newcomer(ENV, "alice").await.sub;
+        let banned = visit(&"c".repeat(32)).await;
+        auth.set_disabled(&auth.at(ENV), &banned, true)
+            .await
+            .unwrap();
         fixture.pass(50 * DAY_MS);
         assert_eq!(visit(&devices[1]).await, regular);
         fixture.pass(40 * DAY_MS);
@@ -172,11 +176,16 @@ mod tests {
         assert_eq!(expire().await, 0);
         fixture.set_policy(Preset::Open, &[(ANONYMOUS_IDLE_DAYS, "60")]);
         assert_eq!(expire().await, 1);
-        for (uid, stays) in [(gone, false), (regular, true), (named, true)] {
+        for (uid, stays) in [
+            (gone, false),
+            (regular, true),
+            (named, true),
+            (banned, true),
+        ] {
             let user = auth.user(&auth.at(ENV), &uid).await.unwrap();
             assert_eq!(user.is_some(), stays);
         }
-        assert_eq!(fixture.documents(ENV, IDENTITIES).len(), 2);
+        assert_eq!(fixture.documents(ENV, IDENTITIES).len(), 3);
 
         fixture.pass(30 * DAY_MS);
         let restore = lifecycle::FinishedRestore {
