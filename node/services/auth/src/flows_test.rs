@@ -1,13 +1,16 @@
 //! Sign-in and sign-out flows, each tested across two nodes that share only documents.
 
+use std::sync::Arc;
+use std::sync::atomic::{AtomicI32, Ordering};
+
 use serde_json::json;
-use yunbase_base::call::LoginType;
+use yunbase_base::call::{Call, CallFuture, Execute, LoginType, overloaded};
 use yunbase_base::collections::SESSIONS;
 use yunbase_base::testing::{ENV, Fixture, OTHER_ENV, members};
 
 use crate::records::{GRANTS, SigningKeyRecord, THROTTLE, USERS};
 use crate::sign_in::NewUser;
-use crate::testing::{PASSWORD, auth_node};
+use crate::testing::{PASSWORD, auth_node, auth_node_through};
 use crate::users::Identity;
 use crate::{Reason, web_login_action};
 
@@ -344,4 +347,33 @@ async fn administrators_find_users_by_every_id() {
     let name = Identity::Name("alice".into());
     assert!(node.user_by(&scope, &name).await.unwrap().is_none());
     node.newcomer(ENV, "alice").await;
+}
+
+/// Fails one database call, after this many have passed.
+struct FailsOnce(Arc<Fixture>, AtomicI32);
+
+impl Execute for FailsOnce {
+    fn execute(&self, call: Call) -> CallFuture {
+        if self.1.fetch_sub(1, Ordering::Relaxed) == 0 {
+            return Box::pin(async { Err(overloaded("calls")) });
+        }
+        self.0.execute(call)
+    }
+}
+
+#[tokio::test]
+async fn a_refresh_that_the_database_fails_can_be_repeated() {
+    let bed = Fixture::new();
+    let healthy = auth_node(&bed);
+    let mut token = healthy.newcomer(ENV, "alice").await.refresh_token;
+    for passing in 0..3 {
+        let failing = auth_node_through(&bed, Arc::new(FailsOnce(bed.clone(), passing.into())));
+        let failed = failing.refresh(&failing.at(ENV), &token).await;
+        assert_eq!(
+            failed.err().map(|error| error.reason),
+            Some(Reason::Unavailable)
+        );
+        let repeated = healthy.refresh(&healthy.at(ENV), &token).await;
+        token = repeated.unwrap().refresh_token;
+    }
 }

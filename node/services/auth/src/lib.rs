@@ -30,6 +30,7 @@ pub mod anonymous;
 pub mod audit;
 mod codes;
 mod contact;
+mod earlier_sessions;
 mod error;
 pub mod grpc;
 mod impersonation;

@@ -228,8 +228,9 @@ impl Auth {
                 current.login_type = other_method(&identities).as_str().to_owned();
             }
         }
-        if current != *session {
-            let set = doc! { "openid": &current.openid, "login_type": &current.login_type };
+        // The stored method stays, because `earlier_sessions` recognizes the session of an unlinked account by it.
+        if current.openid != session.openid {
+            let set = doc! { "openid": &current.openid };
             let filter = doc! { "_id": &session.id };
             self.store.set_all(scope, SESSIONS, filter, set).await?;
         }

@@ -150,7 +150,8 @@ impl Auth {
             sudo_hash: Vec::new(),
             sudo_until_ms: 0,
         };
-        self.store.insert(scope, SESSIONS, &session).await?;
+        let stored = self.stored_session(&session);
+        self.store.insert(scope, SESSIONS, &stored).await?;
         // A request that disables or deletes the user first changes the user's document and then removes sessions:
         // either it sees this session, or this read sees its change.
         let user = match self.user_in_force(scope, &session).await {
@@ -178,10 +179,17 @@ impl Auth {
             let user = match self.user_in_force(scope, &session).await {
                 Ok(user) => user,
                 Err(error) => {
-                    self.end_session(scope, &session.id).await?;
+                    // A read that failed, as during an election, signs nobody out.
+                    if matches!(error.reason, Reason::InvalidGrant | Reason::UserBlocked) {
+                        self.end_session(scope, &session.id).await?;
+                    }
                     return Err(error);
                 }
             };
+            if self.may_outlive_link(scope, &user, &session).await? {
+                self.end_session(scope, &session.id).await?;
+                return Err(invalid_grant());
+            }
             let is_current = equal(&hash(&token.secret), &session.refresh_hash)
                 && token.generation == session.generation;
             if !is_current {

@@ -15,12 +15,16 @@ pub(crate) const PASSWORD: &str = "correct-horse-1";
 
 /// A node. All nodes of a fixture see the same documents at each commit.
 pub(crate) fn auth_node(bed: &Arc<Fixture>) -> Auth {
+    auth_node_through(bed, bed.clone())
+}
+
+/// A node whose database calls go through `execute`.
+pub(crate) fn auth_node_through(bed: &Arc<Fixture>, execute: Arc<dyn Execute>) -> Auth {
     let limits = AuthLimits {
         argon2_memory_kib: 64,
         argon2_passes: 1,
         ..AuthLimits::default()
     };
-    let execute: Arc<dyn Execute> = bed.clone();
     let random = Arc::new(SystemRandom);
     let mut auth = Auth::new(execute, bed.map(), bed.clone(), random, limits).unwrap();
     auth.secret_box = yunbase_base::secret_box::SecretBox::fixed([1; 32]);

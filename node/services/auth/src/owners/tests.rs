@@ -42,20 +42,47 @@ impl Shop {
     }
 
     async fn finalize_upgrade(&self) {
+        self.raise_level(FEATURE_LEVEL).await;
+    }
+
+    async fn raise_level(&self, level: u32) {
         let cluster = Scope {
             env: CLUSTER_ENV.to_owned(),
             ..self.at()
         };
         let record = LevelRecord {
             id: lifecycle::FEATURE_LEVEL.to_owned(),
-            level: FEATURE_LEVEL,
+            level,
         };
-        let inserted = self
-            .auth
+        self.auth
             .store
-            .insert(&cluster, lifecycle::FEATURE_LEVEL, &record)
-            .await;
-        assert!(inserted.unwrap());
+            .put(&cluster, lifecycle::FEATURE_LEVEL, &record.id, &record)
+            .await
+            .unwrap();
+    }
+
+    async fn refresh(&self, session: &Credentials) -> Result<(), Reason> {
+        let refreshed = self.auth.refresh(&self.at(), &session.refresh_token).await;
+        refreshed.map(drop).map_err(|error| error.reason)
+    }
+
+    async fn begin(&self, method: LoginType) -> Credentials {
+        let (auth, scope) = (&self.auth, self.at());
+        let user = auth.require_user(&scope, &self.alice.sub).await.unwrap();
+        auth.begin_session(&scope, &user, SignIn::by(method))
+            .await
+            .unwrap()
+    }
+
+    /// Unlinks WeChat as release 0.4.0 does.
+    async fn unlink_and_keep_sessions(&self) {
+        let (auth, scope, uid) = (&self.auth, self.at(), &self.alice.sub);
+        let user = auth.require_user(&scope, uid).await.unwrap();
+        auth.give_up_openid(&scope, &user).await.unwrap();
+        auth.release(&scope, "wechat:wx1:o-1", uid).await.unwrap();
+        auth.change_method(&scope, uid, LoginType::Wechat, LoginType::Username)
+            .await
+            .unwrap();
     }
 
     async fn add(&self, collection: &str, document: Document) {
@@ -268,16 +295,66 @@ async fn unlinking_a_custom_id_ends_only_its_sessions() {
     let custom = Identity::Custom("crm-7".to_owned());
     assert!(auth.claim(&scope, &custom, uid).await.unwrap());
     let user = auth.require_user(&scope, uid).await.unwrap();
-    let by_ticket = auth
-        .begin_session(&scope, &user, SignIn::by(LoginType::Custom))
-        .await
-        .unwrap();
+    let by_ticket = shop.begin(LoginType::Custom).await;
 
     let identities = auth.identities(&scope, uid).await.unwrap();
     let linked = identities.iter().find(|one| one.id == custom.id()).unwrap();
     auth.unlink(&scope, &user, &[linked], None).await.unwrap();
     assert!(shop.openid_of(&by_ticket).await.is_err());
     assert!(shop.openid_of(&by_wechat).await.is_ok());
+}
+
+#[tokio::test]
+async fn a_session_that_an_earlier_unlink_relabelled_ends_at_level_4() {
+    let shop = Shop::new().await;
+    shop.finalize_upgrade().await;
+    shop.link().await;
+    let other_phone = shop.sign_in_by_wechat().await;
+    shop.unlink_and_keep_sessions().await;
+    assert_eq!(shop.refresh(&other_phone).await, Ok(()));
+
+    shop.raise_level(4).await;
+    assert_eq!(shop.refresh(&other_phone).await, Err(Reason::InvalidGrant));
+    let by_password = shop.begin(LoginType::Username).await;
+    assert_eq!(shop.refresh(&by_password).await, Ok(()));
+}
+
+#[tokio::test]
+async fn an_earlier_session_needs_the_identity_that_began_it() {
+    let shop = Shop::new().await;
+    let without_custom_id = shop.begin(LoginType::Custom).await;
+    let of_previous_account = shop.begin(LoginType::Wechat).await;
+    shop.fixture.pass(120_000);
+    shop.link().await;
+    let of_present_account = shop.sign_in_by_wechat().await;
+
+    shop.raise_level(4).await;
+    for ended in [&without_custom_id, &of_previous_account] {
+        assert_eq!(shop.refresh(ended).await, Err(Reason::InvalidGrant));
+    }
+    for kept in [&of_present_account, &shop.alice] {
+        assert_eq!(shop.refresh(kept).await, Ok(()));
+    }
+    shop.unlink_and_keep_sessions().await;
+    assert_eq!(
+        shop.refresh(&shop.alice).await,
+        Ok(()),
+        "it is checked once"
+    );
+}
+
+#[tokio::test]
+async fn an_anonymous_session_that_linked_wechat_survives_the_upgrade() {
+    let mut shop = Shop::new().await;
+    shop.alice = shop
+        .auth
+        .sign_in_anonymously(&shop.at(), None, true)
+        .await
+        .unwrap();
+    shop.fixture.pass(120_000);
+    shop.link().await;
+    shop.raise_level(4).await;
+    assert_eq!(shop.refresh(&shop.alice).await, Ok(()));
 }
 
 #[tokio::test]
