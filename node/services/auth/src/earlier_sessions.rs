@@ -11,7 +11,7 @@ use yunbase_base::collections::SESSIONS;
 use crate::Auth;
 use crate::error::AuthResult;
 use crate::records::{IdentityRecord, SessionRecord, USERS, UserRecord};
-use crate::store::Scope;
+use crate::store::{PAGE_MAX, Scope, Search};
 use crate::users::CUSTOM_PREFIX;
 
 const FEATURE_LEVEL: u32 = 4;
@@ -52,6 +52,26 @@ impl Auth {
             session,
             link_checked: self.map.lifecycle().level() >= FEATURE_LEVEL,
         }
+    }
+
+    /// Checks the user's sessions before an unlink, whose record would afterwards count against them.
+    pub(crate) async fn check_earlier_sessions(
+        &self,
+        scope: &Scope,
+        user: &UserRecord,
+    ) -> AuthResult<()> {
+        let search = Search {
+            filter: doc! { "uid": &user.uid, "link_checked": { "$exists": false } },
+            limit: PAGE_MAX,
+            ..Search::default()
+        };
+        let sessions: Vec<SessionRecord> = self.store.find(scope, SESSIONS, search).await?;
+        for session in &sessions {
+            if self.may_outlive_link(scope, user, session).await? {
+                self.end_session(scope, &session.id).await?;
+            }
+        }
+        Ok(())
     }
 
     /// Whether `session` may be that of an account which `user` has unlinked. A session that passes is not checked again.

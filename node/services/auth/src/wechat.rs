@@ -390,6 +390,7 @@ impl Auth {
         caller: Option<&str>,
     ) -> AuthResult<()> {
         let last_restore = self.require_no_hold(scope).await?;
+        self.check_earlier_sessions(scope, user).await?;
         let is_owner = |identity: &&IdentityRecord| {
             identity.id.starts_with(OPENID_PREFIX) && identity.provider_user_id == user.openid
         };

@@ -260,6 +260,7 @@ async fn documents_and_files_follow_a_link_and_an_unlink() {
         .collect();
     let other_phone = shop.sign_in_by_wechat().await;
     let caller = by_wechat.refresh_token.split('.').next();
+    shop.raise_level(4).await;
     shop.auth
         .unlink(&shop.at(), &user, &linked, caller)
         .await
