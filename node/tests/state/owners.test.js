@@ -24,10 +24,10 @@ const link = async (session, openid) => shop.request(`/auth/v1/user/provider/bin
 const owners = async (collection) => Object.fromEntries((await shop.site.documents(collection)).map(({ _id, _openid }) => [_id, _openid]));
 const ordersOf = async (session) => (await shop.documents(session.access_token, 'orders')).list.map(({ _id }) => _id);
 const members = async () => (await shop.site.documents('teams'))[0].members;
-const ANONYMOUS = {
-  device: () => shop.request(`/auth/v1/signin/anonymously?client_id=${env}`, {}, undefined, { 'x-device-id': 'the-device-of-a-vandal' }),
-  wechat: async () => shop.auth('signin/anonymously', await shop.grant('o-masked')),
-};
+const byDevice = (name) => shop.request(`/auth/v1/signin/anonymously?client_id=${env}`, {}, undefined, { 'x-device-id': `the-device-of-${name}` });
+/** These have an account at the restored moment. It is deleted, and their second one is disabled. */
+const RETURNING = { karen: () => byDevice('karen'), laura: () => shop.signIn('o-laura'), maria: () => shop.signIn('o-maria') };
+const VISITORS = { ...RETURNING, device: () => byDevice('a-vandal'), masked: async () => shop.auth('signin/anonymously', await shop.grant('o-masked')) };
 const restore = (...words) => cli('backup', 'restore', '--at', at, ...words, '--yes');
 
 async function unlink(name) {
@@ -57,7 +57,7 @@ async function assertBansHold() {
     const session = await shop.signIn(openid);
     assert.deepEqual([session.sub, await ordersOf(session)], [uid(openid), []]);
   }
-  for (const [name, visit] of Object.entries(ANONYMOUS)) {
+  for (const [name, visit] of Object.entries(VISITORS)) {
     await assert.rejects(visit(), /user_blocked/, name);
     await cli('user', 'enable', uid(name));
     assert.equal((await visit()).sub, uid(name));
@@ -77,6 +77,7 @@ before(async () => {
     if (username === 'annie') await shop.upload(session, 'annie.txt', 'hers');
     if (username !== 'bella') await link(session, `o-${username}`);
   }
+  for (const [name, visit] of Object.entries(RETURNING)) users[name] = await visit();
   users.plain = await shop.signIn('o-plain');
   await shop.documents(users.plain.access_token, 'orders', { _id: 'plain' });
   await shop.documents(users.plain.access_token, 'teams', { members: ['o-annie', uid('bella'), 'o-carol', 'o-helen'] });
@@ -97,9 +98,12 @@ before(async () => {
     users[openid] = await shop.signIn(openid);
     await cli('user', 'disable', uid(openid));
   }
-  for (const [name, visit] of Object.entries(ANONYMOUS)) {
-    users[name] = await visit();
-    await cli('user', 'disable', uid(name));
+  for (const [name, visit] of Object.entries(VISITORS)) {
+    if (name in RETURNING) await cli('user', name === 'maria' ? 'erase' : 'delete', uid(name), '--yes');
+    const session = await visit();
+    // An erased account never returns.
+    if (!(name in RETURNING) || name === 'maria') users[name] = session;
+    await cli('user', 'disable', session.sub);
   }
   await cli('user', 'erase', 'helen', '--yes');
   await shop.signIn('o-irene');

@@ -41,7 +41,7 @@ use yunbase_protocol::proto::{
     RestorePlan,
 };
 
-pub use self::bans::{KEPT_BY, records_of_ban};
+pub use self::bans::{KEPT_BY, Returning, records_of_ban};
 use self::blocks::Blocks;
 use self::catalog::{Catalog, Tracked};
 use self::choose::{Choice, choose};

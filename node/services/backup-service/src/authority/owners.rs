@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use bson::{Bson, Document, doc, rawdoc};
 use yunbase_auth::owners::{MOVE_PREFIX, Moves, PendingMove, move_documents};
 use yunbase_auth::records::{IDENTITIES, USERS};
-use yunbase_backup::{ERASURES_LOADED, GAVE_UP_OPENID};
+use yunbase_backup::{ERASURES_LOADED, GAVE_UP_OPENID, KEPT_BY};
 use yunbase_base::call::{Failure, LoginType, Retry};
 use yunbase_base::clock::now_ms;
 use yunbase_base::collections::SESSIONS;
@@ -213,6 +213,8 @@ impl Reconciliation<'_> {
                     .is_ok_and(|owners| owners.iter().any(|one| Some(one) == record.get("openid")))
             };
             let fate = match (existing, removed) {
+                // The WeChat account of a user who is kept for a ban may have stayed with a restored one.
+                _ if text(&record, KEPT_BY) == self.area.plan => Fate::Unknown,
                 (Some(user), _) => Fate::Exists(user.get_str("openid").ok().map(str::to_owned)),
                 _ if is_unlinked => Fate::Unlinked,
                 (None, Some(removed)) if had_openid(removed) => Fate::Deleted,

@@ -1,12 +1,14 @@
 //! The steps of a reconciliation that read or write other records than the users of both sides. Each handles one page, and
 //! returns where the next begins.
 
+use std::collections::HashSet;
+
 use bson::{Bson, Document, doc, rawdoc};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use yunbase_auth::records::{IDENTITIES, IdentityRecord, USERS};
 use yunbase_auth::removed_users::RemovedUser;
-use yunbase_backup::{ERASURE_PREFIX, UNHANDLED_PREFIX, Unhandled, records_of_ban};
+use yunbase_backup::{ERASURE_PREFIX, Returning, UNHANDLED_PREFIX, Unhandled, records_of_ban};
 use yunbase_base::call::{Failure, Retry, malformed};
 use yunbase_base::clock::now_ms;
 use yunbase_base::error_code::ErrorCode;
@@ -131,13 +133,46 @@ impl Reconciliation<'_> {
         let identities = self
             .find_all(present, IDENTITIES, "uid", ids(users))
             .await?;
-        let mut writes = Vec::new();
+        let returning = self.returning(present, &identities).await?;
+        let (mut writes, mut seen) = (Vec::new(), HashSet::new());
         for user in users {
-            for (collection, record) in records_of_ban(user, &identities, &self.area.plan) {
-                writes.push(written(collection, text(&record, "_id"), &record)?);
+            for (collection, record) in
+                records_of_ban(user, &identities, &returning, &self.area.plan)
+            {
+                let id = text(&record, "_id");
+                if seen.insert((collection, id.to_owned())) {
+                    writes.push(written(collection, id, &record)?);
+                }
             }
         }
         self.cluster.write(self.area, None, writes).await
+    }
+
+    /// The users who have one of `identities` in the area, and whom `present` has removed.
+    async fn returning(
+        &self,
+        present: &Scope,
+        identities: &[Document],
+    ) -> Result<Returning, Failure> {
+        let area = &self.area.scope;
+        let restored = self
+            .find_all(area, IDENTITIES, "_id", ids(identities))
+            .await?;
+        let removed = self
+            .look_up(present, REMOVED_USERS, &restored, "uid")
+            .await?;
+        let existing = self.look_up(present, USERS, &restored, "uid").await?;
+        let mut users = self.look_up(area, USERS, &restored, "uid").await?;
+        users.retain(|uid, _| removed.contains_key(uid) && !existing.contains_key(uid));
+        Ok(restored
+            .iter()
+            .filter_map(|one| {
+                Some((
+                    text(one, "_id").to_owned(),
+                    users.get(text(one, "uid"))?.clone(),
+                ))
+            })
+            .collect())
     }
 
     pub(super) async fn remember_removed(&self, filter: Document, after: Vec<u8>) -> Next {

@@ -12,7 +12,7 @@ use yunbase_base::collections::SESSIONS;
 use yunbase_base::state::{self, REMOVED_USERS};
 use yunbase_docdb_core::manage::restore_area;
 
-use super::bans::records_of_ban;
+use super::bans::{Returning, records_of_ban};
 use super::losses::Losses;
 use super::notes::{USERS, documents_of, text_of};
 use super::{Restore, settings_at};
@@ -155,6 +155,7 @@ fn disabled_users(latest: &Latest) -> HashMap<String, Document> {
 fn bans(
     latest: &Latest,
     users: &HashMap<String, Document>,
+    returning: &Returning,
     plan: &str,
 ) -> Vec<(&'static str, Kind)> {
     let all = latest.get(IDENTITIES).into_iter().flat_map(HashMap::values);
@@ -164,7 +165,7 @@ fn bans(
         .collect();
     users
         .values()
-        .flat_map(|user| records_of_ban(user, &identities, plan))
+        .flat_map(|user| records_of_ban(user, &identities, returning, plan))
         .filter_map(|(collection, record)| Some((collection, put(record.to_vec().ok()?))))
         .collect()
 }
@@ -268,8 +269,37 @@ impl Restore {
                 loader.changes(changes.collect()).await?;
             }
         }
-        let changes = bans(&latest, &lacking, &self.id.plan);
+        if lacking.is_empty() {
+            return Ok(());
+        }
+        let returning = self.returning(&latest).await?;
+        let changes = bans(&latest, &lacking, &returning, &self.id.plan);
         loader.changes(changes).await
+    }
+
+    /// The users in the area whom `latest` has deleted.
+    async fn returning(&self, latest: &Latest) -> Result<Returning> {
+        let has = |name: &str, uid: &str| latest.get(name).is_some_and(|all| all.contains_key(uid));
+        let area = restore_area(&self.id.env);
+        let (mut deleted, mut returning) = (HashMap::new(), Returning::new());
+        for name in [USERS, IDENTITIES] {
+            if !self.collections.contains_key(name) {
+                break;
+            }
+            let mut pages = self.cluster.documents(&area, name);
+            while let Some(page) = pages.try_next().await? {
+                for one in &page {
+                    let text = |field| text_of(&one.document, field).unwrap_or_default();
+                    let id = text("_id");
+                    if name == IDENTITIES {
+                        returning.extend(deleted.get(&text("uid")).cloned().map(|user| (id, user)));
+                    } else if has(REMOVED_USERS, &id) && !has(USERS, &id) {
+                        deleted.extend(parsed(&one.document).map(|user| (id, user)));
+                    }
+                }
+            }
+        }
+        Ok(returning)
     }
 
     /// Whether the restore has all that `chain` has.
