@@ -269,7 +269,7 @@ test('the indirect paths to a callback are named by doctor, and closed by `stric
     .filter(({ check }) => ['callback_relayed', 'pay_callee_open'].includes(check)).map(({ subject }) => subject).sort();
   await retry(async () => assert.equal((await call('settle', ann, NOTICE)).status, 403));
   assert.deepEqual(await outcomes(), ['served', 'served', 200, 200, 200]);
-  assert.deepEqual(await warnings(), ['hook', 'relay', 'settle', 'unmarked']);
+  await retry(async () => assert.deepEqual(await warnings(), ['hook', 'relay', 'settle', 'unmarked']));
 
   await cluster.cli('policy', 'set', 'strict_callbacks=true');
   await retry(async () => assert.deepEqual(await outcomes(), ['PERMISSION_DENIED', 'PERMISSION_DENIED', 403, 403, 403]));

@@ -18,8 +18,9 @@ test('whoever draws over the histogram sees that time, and can go back', async (
   await asOperator(page);
   await page.goto('demo/logs?live=0');
   const shown = page.getByRole('status').filter({ hasText: /of \d+ records/ });
-  await expect(shown).toHaveText(/^([1-9]\d*) of \1 records$/);
-  const all = await shown.textContent();
+  // The sources of the records load separately.
+  const all = '170 of 170 records';
+  await expect(shown).toHaveText(all);
   const box = await page.getByRole('img', { name: /records over time/ }).boundingBox();
   if (!box) throw new Error('the histogram is not there');
   await page.mouse.move(box.x + box.width * 0.3, box.y + 20);
@@ -27,10 +28,10 @@ test('whoever draws over the histogram sees that time, and can go back', async (
   await page.mouse.move(box.x + box.width * 0.5, box.y + 20, { steps: 4 });
   await page.mouse.up();
   await expect(page).toHaveURL(/from=\d+&to=\d+/);
-  await expect(shown).not.toHaveText(all ?? '');
+  await expect(shown).not.toHaveText(all);
   await expect(page.getByRole('log').getByRole('button').first()).toBeVisible();
   await page.goBack();
-  await expect(shown).toHaveText(all ?? '');
+  await expect(shown).toHaveText(all);
 });
 
 test('facets, search and an open record are in the address', async ({ page, context }) => {
