@@ -173,6 +173,24 @@ const DRIVER: &str = r"
         return ++calls;
     };";
 
+#[tokio::test]
+async fn a_reply_that_begins_before_the_answer_holds_the_instance_unless_it_is_awaited() {
+    let kit = Kit::new(|_| {}).await;
+    for (name, work) in [
+        ("left", "send(-1000, finish); await sleep(100)"),
+        ("awaited", "await query(-20); await sleep(1)"),
+    ] {
+        let text = format!("{DRIVER} const work = async () => {{ {work} }};");
+        let function = kit.function(name, &text);
+        let (_, mut lines) = call_as(&kit, &function, "ann").await;
+        let served = call_as(&kit, &function, "bob").await.0;
+        match name {
+            "left" => assert_eq!(lines.recv().await.unwrap(), "ann ann"),
+            _ => assert_eq!(served, "2"),
+        }
+    }
+}
+
 /// Runs each `work` for Ann and then calls as Bob, at capacity and with `hold_connections`, with and without shared workers.
 /// `check` gets the work, the number of calls that Bob's instance has served, and what Ann's call prints after its answer.
 async fn with_held_connections(

@@ -32,6 +32,7 @@ const frames = load('./frames');
  * @property {number} [sentAt]
  * @property {boolean} [hasMessages] Something has been sent, at any time.
  * @property {boolean} [hasReplied] Something has arrived, at any time.
+ * @property {boolean} [isReused] More than one call has used it.
  * @property {boolean} [isWriteOnly] Nothing had arrived when a second call used it.
  * @property {boolean} [wasSilent] Since something last arrived, a message has had no reply for `REPLY_MS`.
  * @property {boolean} [miscounts] It has become idle while `unanswered` was above 0.
@@ -84,7 +85,10 @@ const workOf = (connection, exchange) => (call, now) => {
       if (now < Math.min(exchange.idleAt, call.until)) return IN_PROGRESS;
       exchange.miscounts = true;
     }
-    const due = exchange.quietAt > now ? exchange.quietAt : (exchange.idleAt ?? 0);
+    // A connection that only this call has used is more likely in the middle of a reply than idle in a pool.
+    const { idleAt = 0, isReused, quietAt } = exchange;
+    const restAt = isReused || idleAt <= now ? idleAt : Math.min(idleAt, holds.expected(idleAt - REPLY_MS, call, now));
+    const due = quietAt > now ? quietAt : restAt;
     return due > now ? Math.min(due, call.until - 1) : NONE;
   }
   exchange.wasSilent ||= now >= Math.min(since + REPLY_MS, exchange.until);
@@ -112,7 +116,8 @@ function use(connection) {
   if (exchange.call && (exchange.unanswered > 0 || exchange.quietAt > now)) exchange.sharedUntil = Math.max(exchange.sharedUntil, exchange.until);
   // A reply can also come after the time limit.
   if (holds.holdsConnections(exchange.call) && exchange.unanswered > 0 && !replies.isOfFetch(connection)) exchange.sharedUntil = Infinity;
-  exchange.isWriteOnly = exchange.call !== undefined && exchange.awaitsReply && !exchange.hasReplied;
+  exchange.isReused = exchange.call !== undefined;
+  exchange.isWriteOnly = exchange.isReused && exchange.awaitsReply && !exchange.hasReplied;
   return Object.assign(exchange, { call, until: call.until, unanswered: 0, quietAt: 0, idleAt: 0 });
 }
 
@@ -134,6 +139,19 @@ function noteSent(stream, data) {
   [exchange.awaitsReply, exchange.hasMessages] = [true, true];
 }
 
+/**
+ * A read before the call's answer was awaited only if it settles a promise or answers the call. Otherwise more may follow.
+ * @param {object} connection
+ * @param {Exchange} exchange
+ */
+function expectRest(connection, exchange) {
+  const { call, scope } = exchange;
+  if (!call || call.isOver || !scope.isOneAtATime || holds.holdsConnections(call) || isHttp(connection) || replies.isOfFetch(connection)) return;
+  exchange.idleAt = calls.uptimeMs() + REPLY_MS;
+  waiters.watch(call);
+  waiters.ifTurnSettles(call, () => (exchange.idleAt = 0));
+}
+
 /** @param {object} stream @param {unknown} [data] `null` at its end. */
 function noteReceived(stream, data) {
   const connection = childOfPipe.get(stream) ?? stream;
@@ -148,6 +166,7 @@ function noteReceived(stream, data) {
   exchange.quietAt = isUnawaited || unanswered > 0 ? now + QUIET_MS : 0;
   exchange.idleAt = isUnawaited ? now + REPLY_MS : 0;
   if (call && unanswered > 0 && !isUnawaited && holds.holdsConnections(call)) waiters.ifTurnSettles(call, () => (exchange.quietAt = 0));
+  if (!isUnawaited && unanswered === 0 && data !== null) expectRest(connection, exchange);
   // If a request follows, the node learns that this function's replies are worth waiting for.
   if (call?.due !== undefined) call.waitingSince ??= now;
 }
