@@ -217,6 +217,8 @@ test('a partial refund that gets status 429 is marked and looked up, and the pay
   for (const relay of Object.keys(RELAYS)) {
     assertMembers(await cloudPay('refund', { outTradeNo, outRefundNo, totalFee: 990, refundFee: 300 }, relay), { resultCode: 'FAIL', outcomeUnknown: true });
   }
+  const retried = await cloudPay('refund', { outTradeNo, outRefundNo: newNumber(), totalFee: 990, refundFee: 300 });
+  assert.match(retried.errCodeDes, new RegExp(`was not sent, because the refund .${outRefundNo}. .* was made`));
   const { refundFeeList, refundId } = await cloudPay('queryRefund', { outTradeNo });
   assert.deepEqual(refundFeeList, [300]);
   await lookUp(outRefundNo);

@@ -8,6 +8,7 @@ mod arguments;
 pub(crate) mod bills;
 mod client;
 mod delivery;
+mod duplicates;
 mod holds;
 pub(crate) mod job;
 mod keys;

@@ -148,16 +148,23 @@ pub(crate) struct RefundNumbers {
     mch_id: String,
     pub(crate) out_refund_no: String,
     pub(crate) refund_id: String,
-    out_trade_no: String,
-    transaction_id: String,
+    pub(crate) out_trade_no: String,
+    pub(crate) transaction_id: String,
     pub(crate) requested_at: bson::DateTime,
     /// The refunded amount. Releases up to 0.4.0 did not store it.
     pub(crate) fen: Option<i64>,
+    /// The time of the last request, until the app has learned the outcome. Releases up to 0.4.0 ignore it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) unanswered_at_ms: Option<i64>,
 }
 
 impl RefundNumbers {
+    pub(crate) fn id(mch_id: &str, out_refund_no: &str) -> String {
+        format!("{mch_id}/{out_refund_no}")
+    }
+
     pub(crate) fn id_of(key: &OrderKey) -> String {
-        format!("{}/{}", key.mch_id, key.number)
+        Self::id(&key.mch_id, &key.number)
     }
 
     /// Takes the numbers from the request for a refund, or from its response.
@@ -172,6 +179,7 @@ impl RefundNumbers {
             transaction_id: text("transaction_id"),
             requested_at: bson::DateTime::from_millis(now_ms),
             fen: Some(refund["amount"]["refund"].as_i64().unwrap_or(key.fen)),
+            unanswered_at_ms: None,
         }
     }
 }

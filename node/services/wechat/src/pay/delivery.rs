@@ -71,6 +71,11 @@ impl Wechat {
         let mut filter = doc! { "_id": &notice.id, "restores": notice.restores };
         let update = match refusal.as_deref().map(excerpt) {
             None => {
+                // Before the notice is finished, so that its next attempt repeats this if the node dies.
+                if !notice.out_refund_no.is_empty() {
+                    self.mark_answered(&context(), &notice.mch_id, &[&notice.out_refund_no])
+                        .await;
+                }
                 let answer = result
                     .as_ref()
                     .filter(|result| notice.is_push() && is_answer(result));

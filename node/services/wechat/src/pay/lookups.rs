@@ -19,7 +19,7 @@ const PAUSE_MAX_MS: i64 = 86_400_000;
 /// Lookups resume within this time after their fault is repaired.
 const FAILURE_PAUSE_MAX_MS: i64 = 300_000;
 /// A request that has not reached WeChat Pay after this time never will, because its signature has expired.
-const ARRIVAL_MS_MAX: i64 = 600_000;
+pub(super) const ARRIVAL_MS_MAX: i64 = 600_000;
 /// Far longer than the two hours for which a `prepay_id` can be paid.
 const UNPAID_MS_MAX: i64 = 7 * 86_400_000;
 /// Fails the lookup, which raises an alert. The node does not send the refund again, because the app may have used another number.

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use bson::doc;
+use bson::{Document, doc};
 use futures::{StreamExt as _, TryStreamExt as _};
 use serde_json::Value;
 use yunbase_base::call::ReadLevel;
@@ -59,16 +59,23 @@ impl Wechat {
         );
         // A request that cannot be sent must not be recorded as one with an unknown outcome.
         self.check_outside_call(context, "WeChat Pay")?;
+        let check = || Box::pin(self.check_duplicate(context, client, &key, arguments));
+        if let Some(refusal) = check().await? {
+            return Ok(Err(refusal));
+        }
         let is_followed = notify_url.is_some() || self.map.lifecycle().level() >= FEATURE_LEVEL;
         if notify_url.is_some() {
             self.expect_notice(context, &key, arguments).await?;
         } else if is_followed {
             self.schedule_lookup(context, &key).await?;
         }
-        let requested = RefundNumbers::of(&key, &body, self.clock.now_unix_ms());
         // Stored first, because a function is most likely to query a refund whose response was lost.
-        let is_new = self.collection(context, REFUNDS).insert(&requested).await?;
-        let reply = Box::pin(request_refund(client, &body, context.deadline)).await?;
+        let is_new = self.record_request(context, &key, &body).await?;
+        // Concurrent requests can both pass the first check. The one that was stored later now finds the other.
+        let reply = match check().await? {
+            Some(refusal) => Err(refusal),
+            None => Box::pin(request_refund(client, &body, context.deadline)).await?,
+        };
         if is_followed {
             self.withdraw_if_refused(context, &key, &reply).await?;
         }
@@ -81,9 +88,32 @@ impl Wechat {
         };
         // The function must still learn that the money has been returned.
         if let Err(error) = recorded {
-            tracing::warn!(env = context.env, refund = requested.id, %error, "failed to record the numbers of a refund");
+            tracing::warn!(env = context.env, refund = RefundNumbers::id_of(&key), %error, "failed to record the numbers of a refund");
+        }
+        if reply.is_ok() {
+            self.mark_answered(context, &key.mch_id, &[&key.number])
+                .await;
         }
         Ok(reply.map(|refund| results::refund(&refund)))
+    }
+
+    /// Stores a request that is about to be sent, and returns whether its number is new. An answered refund stays answered.
+    async fn record_request(
+        &self,
+        context: &Context,
+        key: &OrderKey,
+        body: &Value,
+    ) -> crate::Result<bool> {
+        let (refunds, now_ms) = (self.collection(context, REFUNDS), self.clock.now_unix_ms());
+        let mut requested = RefundNumbers::of(key, body, now_ms);
+        requested.unanswered_at_ms = Some(now_ms);
+        if refunds.insert(&requested).await? {
+            return Ok(true);
+        }
+        let unanswered = doc! { "_id": &requested.id, "unanswered_at_ms": { "$exists": true } };
+        let update = doc! { "$set": { "unanswered_at_ms": now_ms } };
+        refunds.update(unanswered, update).await?;
+        Ok(false)
     }
 
     async fn record_acceptance(
@@ -106,15 +136,20 @@ impl Wechat {
         key: &OrderKey,
         refund: &Value,
     ) -> crate::Result<()> {
-        let mut confirmed = RefundNumbers::of(key, refund, self.clock.now_unix_ms());
+        let confirmed = RefundNumbers::of(key, refund, self.clock.now_unix_ms());
         let refunds = self.collection(context, REFUNDS);
-        if let Some(known) = refunds.get::<RefundNumbers>(&confirmed.id).await? {
-            if !known.refund_id.is_empty() && known.fen.is_some() {
-                return Ok(());
-            }
-            confirmed.requested_at = known.requested_at;
+        let known: Option<RefundNumbers> = refunds.get(&confirmed.id).await?;
+        if known.is_some_and(|known| !known.refund_id.is_empty() && known.fen.is_some()) {
+            return Ok(());
         }
-        self.put(context, REFUNDS, &confirmed.id, &confirmed).await
+        // A replacement could undo a concurrent change of `unanswered_at_ms`.
+        let update = doc! { "$set": {
+            "refund_id": &confirmed.refund_id,
+            "out_trade_no": &confirmed.out_trade_no,
+            "transaction_id": &confirmed.transaction_id,
+            "fen": confirmed.fen,
+        } };
+        refunds.upsert(&confirmed.id, &confirmed, update).await
     }
 
     /// Removes the record of a request that has had no effect.
@@ -130,22 +165,22 @@ impl Wechat {
             .map(drop)
     }
 
-    /// `is_reported` is whether WeChat Pay says that the order has a refund; it does not say of how much. An unconfirmed
-    /// request has only the number by which the function named the order, which may be `transaction_id`.
-    pub(super) async fn refunds_of(
+    /// The refunds of an order that match `filter`. An unconfirmed request has only the number by which the function named
+    /// the order, so both are searched.
+    pub(super) async fn find_refunds(
         &self,
         context: &Context,
-        payment: &OrderKey,
-        transaction_id: Option<&str>,
-        is_reported: bool,
-    ) -> crate::Result<Refunds> {
+        (out_trade_no, transaction_id): (Option<&str>, Option<&str>),
+        filter: Document,
+    ) -> crate::Result<Vec<RefundNumbers>> {
         let mut known = BTreeMap::new();
         for (by, number) in [
-            ("out_trade_no", Some(&*payment.number)),
+            ("out_trade_no", out_trade_no),
             ("transaction_id", transaction_id),
         ] {
             let Some(number) = number else { continue };
-            let filter = doc! { by: number, "mch_id": &payment.mch_id };
+            let mut filter = filter.clone();
+            filter.insert(by, number);
             let refunds: Vec<RefundNumbers> = (self.collection(context, REFUNDS))
                 .find(
                     filter,
@@ -156,8 +191,21 @@ impl Wechat {
                 .await?;
             known.extend(refunds.into_iter().map(|one| (one.id.clone(), one)));
         }
+        Ok(known.into_values().collect())
+    }
+
+    /// `is_reported` is whether WeChat Pay says that the order has a refund; it does not say of how much.
+    pub(super) async fn refunds_of(
+        &self,
+        context: &Context,
+        payment: &OrderKey,
+        transaction_id: Option<&str>,
+        is_reported: bool,
+    ) -> crate::Result<Refunds> {
+        let numbers = (Some(&*payment.number), transaction_id);
+        let filter = doc! { "mch_id": &payment.mch_id };
         let (mut requested_fen, mut accepted_fen) = (0_i64, 0_i64);
-        for refund in known.values() {
+        for refund in self.find_refunds(context, numbers, filter).await? {
             let fen = refund.fen.unwrap_or(payment.fen);
             requested_fen = requested_fen.saturating_add(fen);
             if !refund.refund_id.is_empty() {
@@ -182,8 +230,10 @@ impl Wechat {
         arguments: &Arguments,
     ) -> Outcome {
         if arguments.text("out_refund_no")?.is_some() {
-            let reply = client.refund(&arguments.name("out_refund_no")?).await?;
-            return Ok(reply.map(|refund| results::refund_list(&[refund], 1)));
+            return match client.refund(&arguments.name("out_refund_no")?).await? {
+                Ok(refund) => Ok(Ok(self.answer_query(context, client, &[refund], 1).await)),
+                refused => Ok(refused),
+            };
         }
         let by = match arguments.text("refund_id")? {
             Some(_) => "refund_id",
@@ -220,11 +270,27 @@ impl Wechat {
             total if offset > total => Err(Error::Argument(format!(
                 "`offset` is {offset}, but the order has {total} refunds"
             ))),
-            total => Ok(Ok(results::refund_list(
-                &refunds[offset..total.min(offset + PAGE)],
-                total,
-            ))),
+            total => {
+                let page = &refunds[offset..total.min(offset + PAGE)];
+                Ok(Ok(self.answer_query(context, client, page, total).await))
+            }
         }
+    }
+
+    /// The result of `queryRefund`, from which the app learns the outcome of the refunds in `page`.
+    async fn answer_query(
+        &self,
+        context: &Context,
+        client: &Client<'_>,
+        page: &[Value],
+        total: usize,
+    ) -> Value {
+        let numbers: Vec<&str> = (page.iter())
+            .filter_map(|refund| refund["out_refund_no"].as_str())
+            .collect();
+        self.mark_answered(context, &client.merchant.mch_id, &numbers)
+            .await;
+        results::refund_list(page, total)
     }
 }
 

@@ -1,5 +1,6 @@
 //! Notices from their arrival to their delivery, over an in-memory database.
 
+mod duplicates;
 mod holds;
 mod lookups;
 mod push;
@@ -82,15 +83,23 @@ struct Upstream {
     response: (StatusCode, Value),
     /// Replaces `response` after one request.
     next: Option<(StatusCode, Value)>,
+    /// Replaces `response` for the requests that are not queries.
+    post_response: Option<(StatusCode, Value)>,
     requests: usize,
+    /// Those of the requests that are not queries.
+    posts: usize,
 }
 
 /// Serves `upstream` on a loopback port, and returns its URL.
 async fn serve(upstream: Arc<Mutex<Upstream>>, key: String, clock: Arc<Fixture>) -> String {
-    let respond = move |_body: String| {
+    let respond = move |method: http::Method, _body: String| {
         let mut upstream = upstream.lock();
         upstream.requests += 1;
-        let (status, body) = (upstream.response.0, upstream.response.1.to_string());
+        let is_post = method == http::Method::POST;
+        upstream.posts += usize::from(is_post);
+        let response = upstream.post_response.as_ref().filter(|_| is_post);
+        let (status, body) = response.unwrap_or(&upstream.response);
+        let (status, body) = (*status, body.to_string());
         if let Some(next) = upstream.next.take() {
             upstream.response = next;
         }

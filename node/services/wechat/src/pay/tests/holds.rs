@@ -26,7 +26,7 @@ impl Shop {
     }
 
     /// A shop with a paid order, in a cluster that follows all refunds.
-    async fn upgraded() -> Self {
+    pub(super) async fn upgraded() -> Self {
         let shop = Self::new().await;
         let (id, level) = (FEATURE_LEVEL.to_owned(), 4);
         let levels = shop.wechat.collection(&context(CLUSTER_ENV), FEATURE_LEVEL);

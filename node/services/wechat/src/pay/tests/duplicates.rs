@@ -1,0 +1,216 @@
+//! Refunds that are retried under a new number.
+
+use bson::doc;
+use futures::FutureExt as _;
+
+use super::holds::ACCEPT;
+use super::*;
+use crate::records::{LOOKUPS, REFUNDS};
+
+const MADE: &str = "was made, but";
+const UNKNOWN: &str = "still has an unknown outcome";
+
+/// The arguments of a refund of 100 fen.
+fn request(number: &str) -> Value {
+    json!({ "out_trade_no": "n1", "out_refund_no": number, "total_fee": 990, "refund_fee": 100 })
+}
+
+fn with(mut object: Value, name: &str, value: impl Into<Value>) -> Value {
+    object[name] = value.into();
+    object
+}
+
+/// WeChat Pay's description of that refund.
+fn refund(number: &str, status: &str) -> Value {
+    json!({
+        "mchid": "19", "out_trade_no": "n1", "transaction_id": "t1", "out_refund_no": number, "refund_id": "50",
+        "status": status, "amount": { "total": 990, "refund": 100 },
+    })
+}
+
+impl Shop {
+    async fn call(&self, method: &str, arguments: &Value) -> Value {
+        let (context, arguments) = (context(ENV), arguments.to_string());
+        let result = (self.wechat).pay_action(&context, method, b"", arguments.as_bytes());
+        serde_json::from_slice(&result.await.unwrap()).unwrap()
+    }
+
+    fn posts(&self) -> usize {
+        self.upstream.lock().posts
+    }
+
+    fn respond_not_found(&self) {
+        self.respond(404, json!({ "code": "RESOURCE_NOT_EXISTS" }));
+    }
+
+    /// Requests a refund, and gets an unknown outcome.
+    async fn lose(&self, arguments: &Value) {
+        self.respond(429, json!({ "code": "FREQUENCY_LIMITED" }));
+        let result = self.call("refund", arguments).await;
+        assert_eq!(result["outcome_unknown"], true, "{result}");
+    }
+
+    async fn assert_sent(&self, arguments: &Value) {
+        let before = self.posts();
+        let result = self.call("refund", arguments).await;
+        assert_eq!(self.posts(), before + 1, "{result}");
+    }
+
+    /// Checks that the refund is refused because of `earlier`, and that nothing is sent or stored.
+    async fn assert_refused(&self, arguments: &Value, earlier: &str, outcome: &str) {
+        let effects = || {
+            let stored = [REFUNDS, LOOKUPS].map(|name| self.database.documents(ENV, name));
+            (self.posts(), stored)
+        };
+        let before = effects();
+        let result = self.call("refund", arguments).await;
+        assert_eq!(result["result_code"], "FAIL", "{result}");
+        assert!(result["outcome_unknown"].is_null(), "{result}");
+        let description = result["err_code_des"].as_str().unwrap();
+        let remedy = format!("repeat or query the `outRefundNo` `{earlier}`");
+        assert!(description.contains(outcome), "{description}");
+        assert!(description.contains(&remedy), "{description}");
+        assert_eq!(effects(), before);
+    }
+}
+
+#[tokio::test]
+async fn a_new_number_is_refused_until_a_result_has_the_earlier_refund() {
+    let shop = Shop::upgraded().await;
+    let by_order = json!({ "out_trade_no": "n1" });
+    for (earlier, method, arguments) in [
+        ("r1", "queryRefund", by_order.clone()),
+        ("r2", "queryRefund", json!({ "out_refund_no": "r2" })),
+        ("r3", "refund", request("r3")),
+    ] {
+        let retry = request(&format!("{earlier}-retry"));
+        shop.lose(&request(earlier)).await;
+        shop.assert_refused(&retry, earlier, UNKNOWN).await;
+
+        shop.respond(200, refund(earlier, "PROCESSING"));
+        shop.assert_refused(&retry, earlier, MADE).await;
+        // Neither the lookup nor a page without the refund tells the app.
+        shop.look_up().await.unwrap();
+        if arguments == by_order {
+            let page = shop
+                .call(method, &with(by_order.clone(), "offset", 1))
+                .await;
+            assert_eq!(page["refund_count"], 0);
+        }
+        let by_transaction = with(retry.clone(), "out_trade_no", Value::Null);
+        let by_transaction = with(by_transaction, "transaction_id", "t1");
+        shop.assert_refused(&by_transaction, earlier, MADE).await;
+
+        shop.call(method, &arguments).await;
+        shop.assert_sent(&retry).await;
+    }
+}
+
+#[tokio::test]
+async fn only_an_accepted_notice_answers_a_refund() {
+    let shop = Shop::upgraded().await;
+    shop.attempt(ACCEPT).await;
+    shop.lose(&with(request("r1"), "function_name", "paid"))
+        .await;
+    shop.respond(200, refund("r1", "SUCCESS"));
+    let notice = shop.notice(&refund("r1", "SUCCESS"), API_V3_KEY);
+    shop.send(ENV, &notice).await.unwrap();
+    shop.attempt(THROW).await;
+    shop.assert_refused(&request("r2"), "r1", MADE).await;
+    shop.attempt(ACCEPT).await;
+    shop.assert_sent(&request("r2")).await;
+}
+
+#[tokio::test]
+async fn a_missing_refund_blocks_until_its_last_request_cannot_arrive() {
+    let shop = Shop::upgraded().await;
+    for _ in 0..2 {
+        shop.lose(&request("r1")).await;
+        shop.database.pass(599_999);
+    }
+    shop.respond_not_found();
+    shop.call("queryRefund", &json!({ "out_refund_no": "r1" }))
+        .await;
+    shop.assert_refused(&request("r2"), "r1", UNKNOWN).await;
+    shop.database.pass(1);
+    shop.assert_sent(&request("r2")).await;
+}
+
+#[tokio::test]
+async fn a_refund_blocks_for_a_day_unless_it_is_closed() {
+    let shop = Shop::upgraded().await;
+    shop.lose(&request("r1")).await;
+    shop.respond(200, refund("r1", "CLOSED"));
+    shop.assert_sent(&request("r2")).await;
+
+    shop.database.pass(DAY_MS - 1);
+    shop.respond(200, refund("r1", "ABNORMAL"));
+    shop.assert_refused(&request("r3"), "r1", MADE).await;
+    shop.database.pass(1);
+    shop.assert_sent(&request("r3")).await;
+}
+
+#[tokio::test]
+async fn other_refunds_are_sent_without_a_query() {
+    let shop = Shop::upgraded().await;
+    let of_release_0_4_0 = doc! {
+        "_id": "19/old", "mch_id": "19", "out_refund_no": "old", "refund_id": "", "out_trade_no": "n1",
+        "transaction_id": "", "requested_at": bson::DateTime::from_millis(shop.database.now_unix_ms()),
+    };
+    let refunds = shop.wechat.collection(&context(ENV), REFUNDS);
+    assert!(refunds.insert(&of_release_0_4_0).await.unwrap());
+    shop.respond(403, json!({ "code": "NOT_ENOUGH" }));
+    shop.assert_sent(&request("refused")).await;
+    for number in ["r1", "r2"] {
+        shop.respond(200, refund(number, "PROCESSING"));
+        shop.assert_sent(&request(number)).await;
+    }
+    // The app already has the outcome of the first.
+    for number in ["r2", "r3"] {
+        shop.lose(&request(number)).await;
+    }
+    shop.respond(200, refund("r1", "PROCESSING"));
+    for arguments in [
+        request("r1"),
+        request("old"),
+        with(request("r4"), "refund_fee", 101),
+        with(request("r5"), "out_trade_no", "n2"),
+    ] {
+        shop.assert_sent(&arguments).await;
+    }
+    assert_eq!(shop.requests(), shop.posts());
+}
+
+#[tokio::test]
+async fn only_one_of_two_concurrent_retries_is_sent() {
+    let shop = Shop::upgraded().await;
+    shop.lose(&request("r1")).await;
+    shop.database.pass(600_000);
+    // Both wait for the query of `r1` before either is stored.
+    shop.respond_not_found();
+    let limited = json!({ "code": "FREQUENCY_LIMITED" });
+    shop.upstream.lock().post_response = Some((StatusCode::TOO_MANY_REQUESTS, limited));
+    let (before, retries) = (shop.posts(), [request("r2"), request("r3")]);
+    futures::future::join_all(retries.iter().map(|retry| shop.call("refund", retry))).await;
+    // The node repeats the one that it sends, and keeps nothing of the other.
+    assert_eq!(shop.posts(), before + 2);
+    for name in [REFUNDS, LOOKUPS] {
+        assert_eq!(shop.database.documents(ENV, name).len(), 2, "{name}");
+    }
+}
+
+#[tokio::test]
+async fn an_interrupted_request_blocks_a_new_number_and_does_not_exempt_its_own() {
+    let shop = Shop::upgraded().await;
+    shop.respond_not_found();
+    // The call is dropped while it waits for WeChat Pay.
+    assert!(shop.call("refund", &request("r1")).now_or_never().is_none());
+    shop.assert_refused(&request("r2"), "r1", UNKNOWN).await;
+
+    // What a concurrent request leaves if its node dies before the second check.
+    let mut duplicate = shop.database.documents(ENV, REFUNDS).remove(0);
+    duplicate.extend(doc! { "_id": "19/r2", "out_refund_no": "r2" });
+    let refunds = shop.wechat.collection(&context(ENV), REFUNDS);
+    assert!(refunds.insert(&duplicate).await.unwrap());
+    shop.assert_refused(&request("r2"), "r1", UNKNOWN).await;
+}
