@@ -285,6 +285,20 @@ mod tests {
     }
 
     #[test]
+    fn notices_that_a_restore_has_undone_raise_an_alert() {
+        // They are not late, and each is also counted as abandoned.
+        let restored = PayStatus {
+            undelivered_notices: 2,
+            abandoned_notices: 2,
+            undone_notices: 2,
+            ..PayStatus::default()
+        };
+        let found = observe_payments([("shop".to_owned(), Some(restored))]);
+        let expected = Condition::of_env(Kind::NoticesUndelivered, "shop", 2);
+        assert_eq!(found.present, [expected]);
+    }
+
+    #[test]
     fn only_a_scheduled_backup_can_be_old() {
         let age = |env: &str, is_scheduled, since_ms| Age {
             env: env.to_owned(),

@@ -48,7 +48,15 @@ impl Shop {
 #[tokio::test]
 async fn an_undone_notice_does_not_expire_and_runs_its_function_again() {
     let shop = Shop::delivered().await;
-    assert_eq!(shop.restore().await, 1);
+    shop.restore().await;
+    // The node raises its alert from this status.
+    let expected = PayStatus {
+        undelivered_notices: 1,
+        abandoned_notices: 1,
+        undone_notices: 1,
+        ..PayStatus::default()
+    };
+    assert_eq!(shop.status().await, expected);
     assert!(shop.discard(ALL_UNDONE).await);
     assert_eq!(shop.status().await, PayStatus::default());
 
