@@ -5,6 +5,8 @@
 
 mod budget;
 mod compiled;
+#[cfg(test)]
+mod connections_test;
 mod crashes;
 mod findings;
 #[cfg(test)]

@@ -18,6 +18,14 @@ const pool = mysql.createPool({ ...servers.mysql, connectionLimit: 2 });
 const ignore = () => {};
 let openid;
 
+const callbacks = [];
+let redis;
+function pipeline(ms, callback) {
+  redis ??= require('net').connect(servers.redis).setNoDelay().on('data', (data) => data.forEach((byte) => byte === 10 && callbacks.shift()()));
+  callbacks.push(callback);
+  redis.write(['*2', '$5', 'sleep', '$' + String(ms).length, ms, ''].join('\\r\\n'));
+}
+
 function branch(event, name) {
   const seen = [];
   const note = (step, ...more) => {
@@ -63,6 +71,7 @@ const STEPS = {
   q: (ms) => `Q.delay(${ms}).then(next)`,
   replyInParts: (ms) => `require('net').connect(new URL(servers.http).port, new URL(servers.http).hostname).resume().on('end', next)
     .write('GET /slow/${400 + ms} HTTP/1.0\\r\\n\\r\\n')`,
+  pipelined: (ms) => `pipeline(0, ignore); pipeline(${ms * 15}, next)`,
   pool: (ms) => `pool.query('SLEEP ${ms}', (error) => (error ? console.error(error) : next()))`,
   poolPromise: (ms) => `Bluebird.fromCallback((done) => pool.query('SLEEP ${ms}', done)).then(next)`,
 };

@@ -6,6 +6,7 @@ const test = require('node:test');
 const assert = require('node:assert/strict');
 const http = require('node:http');
 const https = require('node:https');
+const { setTimeout: sleep } = require('node:timers/promises');
 
 const HOST = '127.0.0.2';
 // With fewer processes than users, a call is always waiting for one that becomes free.
@@ -14,7 +15,7 @@ const { until } = require('../lib/wait');
 const harness = require('./harness');
 const { newWechatUser } = require('./callers');
 const { BRANCHES, PREAMBLE, STEPS, program } = require('./identity-programs');
-const { listen, mysql, newCertificate } = require('./network-servers');
+const { listen, mysql, newCertificate, redis } = require('./network-servers');
 const { folderWith } = require('./runtime-folders');
 
 const [FIRST, LAST = FIRST] = (process.env.YUNBASE_SEEDS ?? `1-${process.env.YUNBASE_TEST_FULL ? 200 : Object.keys(STEPS).length}`).split('-').map(Number);
@@ -36,6 +37,7 @@ test.before(async () => {
     http: `http://${HOST}:${await listen(http.createServer({ keepAliveTimeout: 600_000 }, serve), HOST)}`,
     https: `https://${HOST}:${await listen(https.createServer({ key: pem, cert: pem, keepAliveTimeout: 600_000 }, serve), HOST)}`,
     mysql: { host: HOST, port: await listen(mysql(harness.packages('mysql2')), HOST), user: 'app' },
+    redis: { host: HOST, port: await listen(redis(), HOST) },
   };
   const generated = (config) => ({
     preamble: `${PREAMBLE}\nconst programs = {\n${SEEDS.map((seed) => `${seed}: ${program(seed)}`).join(',\n')}\n};`,
@@ -56,6 +58,18 @@ test.before(async () => {
       }`,
       packages: ['mysql2'],
       config: { timeout: 2 },
+    },
+    native: {
+      preamble: `const [bcrypt, cloud] = [require('bcrypt'), require('wx-server-sdk')]; cloud.init(); let openid;`,
+      main: `({ caller }, context, answer) => {
+        openid = cloud.getWXContext().OPENID;
+        bcrypt.hash('a', 4, () => {
+          setTimeout(() => cloud.database().collection('readings').add({ data: { run: 'native', caller, seen: [openid, cloud.getWXContext().OPENID] } }), 500);
+          answer(null, 1);
+        });
+      }`,
+      packages: ['bcrypt'],
+      config: { sharedWorker: false },
     },
   }));
   await harness.db().createCollection('readings');
@@ -79,14 +93,23 @@ async function mistakesOf(seed, functions) {
   return wrong(stored);
 }
 
-test('with `hold_connections`, a pool is reused after awaited queries, and not after another', async (t) => {
+test('with `hold_connections`, a pool is reused unless a query is outstanding at the time limit', async (t) => {
   harness.cli('policy', 'set', 'hold_connections=true');
   t.after(() => harness.cli('policy', 'unset', 'hold_connections'));
   const counts = [];
   for (const awaits of [true, true, false]) counts.push(await harness.call('pooled', { awaits }));
   assert.deepEqual(counts, [1, 2, 3]);
-  await until(() => /time limit of 2000 ms/.test(JSON.stringify(harness.rows('fn', 'logs', 'pooled'))), { intervalMs: 500, description: 'the log has the warning' });
+  await sleep(2500);
   assert.equal(await harness.call('pooled', { awaits: true }), 1);
+});
+
+test('the callback of a native module belongs to its call, and so does the work that it starts', async () => {
+  for (const { openid, token } of users.slice(0, 2)) await harness.call('native', { caller: openid }, { token });
+  const stored = await until(async () => {
+    const { data } = await harness.db().collection('readings').where({ run: 'native' }).get();
+    return data.length === 2 && data;
+  }, { description: 'both calls have stored their readings' });
+  for (const { caller, seen } of stored) assert.deepEqual(seen, [caller, caller]);
 });
 
 test.describe('generated functions', { concurrency: true }, () => {
@@ -96,7 +119,7 @@ test.describe('generated functions', { concurrency: true }, () => {
         const mistakes = await mistakesOf(seed, functions);
         assert.deepEqual(mistakes, [], `seed ${seed}: ${JSON.stringify(mistakes.slice(0, 3))}\n${program(seed)}`);
       }
-      assert.deepEqual(harness.rows('fn', 'list').filter((row) => !row.shared).map((row) => row.function), ['alone']);
+      assert.deepEqual(harness.rows('fn', 'list').filter((row) => !row.shared).map((row) => row.function), ['alone', 'native']);
     });
   }
 });

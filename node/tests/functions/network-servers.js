@@ -4,6 +4,7 @@
 const { execFileSync } = require('node:child_process');
 const { once } = require('node:events');
 const net = require('node:net');
+const { setTimeout: sleep } = require('node:timers/promises');
 const tls = require('node:tls');
 
 /** A new self-signed certificate and its key, in one PEM text. Servers and clients both use it, and trust it. */
@@ -71,19 +72,23 @@ function smtp(pem, inbox, startsSecure) {
   return startsSecure ? tls.createServer({ key: pem, cert: pem }, greet) : net.createServer(greet);
 }
 
-/** A Redis server that knows SET and GET, for values without line breaks. */
+/** A Redis server that knows SET and GET, for values without line breaks. `sleep n` delays its reply and later ones by n milliseconds. */
 function redis() {
   const values = new Map();
   return net.createServer((socket) => {
     /** @type {string[]} */
     let words = [];
-    let count = 0;
+    let [count, replied] = [0, Promise.resolve()];
     eachLine(socket, (line) => {
       if (line.startsWith('*')) [words, count] = [[], Number(line.slice(1))];
       else if (!line.startsWith('$') && words.push(line) === count) {
         const [command, key, value] = words;
         if (command === 'set') values.set(key, value);
-        socket.write(command === 'get' ? `+${values.get(key)}\r\n` : '+OK\r\n');
+        const reply = command === 'get' ? `+${values.get(key)}\r\n` : '+OK\r\n';
+        replied = replied.then(async () => {
+          if (command === 'sleep') await sleep(Number(key));
+          socket.write(reply);
+        });
       }
     });
   });

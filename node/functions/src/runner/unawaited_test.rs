@@ -3,7 +3,6 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use futures::future::join_all;
 use serde_json::json;
 use tokio::sync::mpsc;
 
@@ -29,7 +28,7 @@ pub(super) async fn call_as(
 }
 
 /// With one process for a function, or one instance if the function keeps an interval.
-async fn at_capacity(is_shared: bool) -> Kit {
+pub(super) async fn at_capacity(is_shared: bool) -> Kit {
     Kit::sharing(is_shared, |options| {
         options.limits.workers_per_version_max = 1;
     })
@@ -144,123 +143,6 @@ async fn a_refresh_loop_or_a_socket_without_replies_keeps_no_call_waiting_for_th
         }
     };
     tokio::join!(case("loops"), case("writes"));
-}
-
-/// A driver with its own server. `send(ms, callback)` gets a reply after that time, and its first part at once if `ms` is negative.
-const DRIVER: &str = r"
-    const [net, { once }] = [require('net'), require('events')];
-    const sleep = (ms) => new Promise((done) => setTimeout(done, ms));
-    const server = net.createServer(async (peer) => {
-        for await (const ms of require('readline').createInterface(peer.on('error', () => {}).setNoDelay())) {
-            if (ms < 0) peer.write('part');
-            if (ms != 0) await sleep(Math.abs(ms));
-            peer.write('\n');
-        }
-    }).listen(0, '127.0.0.1').unref();
-    const [listening, queue] = [once(server, 'listening'), []];
-    const connect = () => net.connect(server.address().port, '127.0.0.1').setNoDelay();
-    const send = (ms, callback) => { queue.push(callback); socket.write(`${ms}\n`); };
-    const query = (ms) => new Promise((done) => send(ms, done));
-    const report = () => console.log(openid, process.env.WX_OPENID);
-    const finish = () => { report(); socket.destroy(); socket = undefined; };
-    let [calls, openid, socket] = [0];
-    exports.main = async () => {
-        openid = process.env.WX_OPENID;
-        await listening;
-        socket ??= connect().on('data', (data) => data.forEach((byte) => byte === 10 && queue.shift()()));
-        await query(0);
-        if (openid === 'ann') await work();
-        return ++calls;
-    };";
-
-#[tokio::test]
-async fn a_reply_that_begins_before_the_answer_holds_the_instance_unless_it_is_awaited() {
-    let kit = Kit::new(|_| {}).await;
-    for (name, work) in [
-        ("left", "send(-1000, finish); await sleep(100)"),
-        ("awaited", "await query(-20); await sleep(1)"),
-    ] {
-        let text = format!("{DRIVER} const work = async () => {{ {work} }};");
-        let function = kit.function(name, &text);
-        let (_, mut lines) = call_as(&kit, &function, "ann").await;
-        let served = call_as(&kit, &function, "bob").await.0;
-        match name {
-            "left" => assert_eq!(lines.recv().await.unwrap(), "ann ann"),
-            _ => assert_eq!(served, "2"),
-        }
-    }
-}
-
-/// Runs each `work` for Ann and then calls as Bob, at capacity and with `hold_connections`, with and without shared workers.
-/// `check` gets the work, the number of calls that Bob's instance has served, and what Ann's call prints after its answer.
-async fn with_held_connections(
-    timeout: Duration,
-    works: &[&str],
-    check: impl AsyncFn(&str, String, mpsc::UnboundedReceiver<String>),
-) {
-    let mode = async |is_shared| {
-        let mut kit = at_capacity(is_shared).await;
-        kit.runner = kit.runner.clone().holding_connections(true);
-        let case = async |at: usize| {
-            let work = works[at];
-            let text = format!("{DRIVER} const work = async () => {{ {work} }};");
-            let mut version = kit.package(&format!("case{at}"), &[("index.js", &text)]);
-            version.timeout = timeout;
-            let version = Arc::new(version);
-            let (_, mut lines) = call_as(&kit, &version, "ann").await;
-            while work.contains("'arrived'") && lines.recv().await.unwrap() != "arrived" {}
-            check(work, call_as(&kit, &version, "bob").await.0, lines).await;
-        };
-        join_all((0..works.len()).map(case)).await;
-    };
-    tokio::join!(mode(false), mode(true));
-}
-
-#[tokio::test]
-async fn a_held_connection_keeps_the_next_call_out_however_late_its_reply_is() {
-    let works = [
-        "send(3500, finish)",
-        "send(-3500, finish)",
-        "await sleep(1); send(-3500, finish); await sleep(100)",
-        "query(-3500).then(finish); await sleep(100)",
-        "const first = query(0); query(3500).then(finish); await first",
-        // The first reply arrives when the instance is free again.
-        "send(-500, () => { console.log('arrived'); send(3000, finish); }); await once(socket, 'data')",
-    ];
-    with_held_connections(LONG / 4, &works, async |work, _, mut lines| {
-        assert_eq!(lines.recv().await.unwrap(), "ann ann", "{work}");
-    })
-    .await;
-}
-
-#[tokio::test]
-async fn awaited_replies_one_way_connections_and_monitors_hold_nothing() {
-    let works = [
-        "await Promise.all([query(0), query(0), query(-20)])",
-        "socket.write('0'); socket.write('0'); await query(0)",
-        "const late = new Promise(() => clearTimeout(setTimeout(report, 100))); socket.write('0'); await Promise.race([query(0), late])",
-        "await new Promise((done) => send(0, () => send(-20, done)))",
-        "connect().unref().write('a')",
-        r"const monitor = connect(); await once(monitor, 'connect');
-            monitor.write(Buffer.from(`${'.'.repeat(12)}\xdd${'.'.repeat(13)}hello\0 maxAwaitTimeMS\0`, 'latin1'))",
-    ];
-    with_held_connections(LONG / 4, &works, async |work, calls, _| {
-        assert_eq!(calls, "2", "{work}");
-    })
-    .await;
-}
-
-#[tokio::test]
-async fn a_connection_that_is_held_at_the_time_limit_ends_with_its_instance() {
-    let works = ["send(3500, report)", "connect().write('a')"];
-    let timeout = Duration::from_secs(2);
-    with_held_connections(timeout, &works, async |work, calls, mut lines| {
-        assert_eq!(calls, "1", "{work}");
-        let warning = lines.recv().await.unwrap();
-        assert!(warning.contains("time limit of 2000 ms"), "{warning}");
-        assert!(lines.try_recv().is_err(), "{work}");
-    })
-    .await;
 }
 
 #[tokio::test]

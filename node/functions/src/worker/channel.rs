@@ -91,8 +91,6 @@ pub(super) enum HoldMessage {
     /// The call keeps its instance after its result. With a time, it only waits for a timer that is due after that time.
     Held(Option<Duration>),
     Released,
-    /// In a shared worker: a reply has arrived for a call of the version with this number, after its instance had become free.
-    HeldAgain(usize),
     /// A finding about the version; in a shared worker, that with the frame's number.
     Timers(Timers),
 }
@@ -304,9 +302,6 @@ fn message(kind: u8, payload: Bytes) -> Result<Message, Closed> {
             Message::Shared(SharedMessage::LongTurn { cpu, elapsed })
         }
         74 => Message::Shared(SharedMessage::Harmful(clause(&payload))),
-        75 => Message::Hold(HoldMessage::HeldAgain(
-            text(&payload).parse().map_err(|_| Closed::Garbled)?,
-        )),
         _ => return Err(Closed::Garbled),
     })
 }

@@ -45,7 +45,7 @@ impl Worker {
                 return place.done();
             }
             HoldMessage::Timers(timers) => place.note_timers(timers),
-            HoldMessage::Held(_) | HoldMessage::HeldAgain(_) | HoldMessage::Released => {}
+            HoldMessage::Held(_) | HoldMessage::Released => {}
         }
         None
     }

@@ -411,15 +411,6 @@ impl Session<'_> {
                     known.calls += usize::from(self.holds.insert(id, number, due));
                 }
             }
-            HoldMessage::HeldAgain(number) => {
-                // The limit bounds what a function can make the node remember.
-                if let Some(known) = self.versions.get_mut(number)
-                    && known.calls < VERSION_CALLS_MAX
-                    && self.holds.version_of(id).is_none()
-                {
-                    known.calls += usize::from(self.holds.insert(id, number, None));
-                }
-            }
             HoldMessage::Released => {
                 if let Some(number) = self.holds.remove(id) {
                     self.worker.activity().paused();

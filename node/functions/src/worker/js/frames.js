@@ -203,5 +203,4 @@ module.exports = {
   RUNNING: 72,
   LONG_TURN: 73,
   HARMFUL: 74,
-  HELD_AGAIN: 75,
 };

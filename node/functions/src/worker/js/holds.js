@@ -7,7 +7,6 @@
  * instance that has only the second kind. `work.js`, `requests.js` and `connections.js` find the work.
  */
 const { afterTurn, withoutTracking } = require('./loop');
-const waiters = require('./waiters');
 
 /** @type {(name: string) => any} These modules have no types. */
 const load = require;
@@ -25,11 +24,11 @@ const frames = load('./frames');
  * @property {boolean} isEnded
  * @property {number} timeLimitMs
  * @property {Call} [latest]
- * @property {Map<unknown, Work>} connections They outlive calls.
+ * @property {Map<unknown, Work>} connections They outlive calls, as do the pauses before a driver connects again.
  * @property {{number: number}} [version]
  * @property {() => void} [onEnter] Its code is about to run.
  * @property {(isReusable: boolean) => void} [onRelease]
- * @property {() => void} [onHoldAgain]
+ * @property {boolean} [hasWarned] Of a connection whose protocol is unknown.
  */
 
 /**
@@ -47,9 +46,8 @@ const frames = load('./frames');
  * @property {number} [due] While it is held: `IN_PROGRESS`, or the time for which it waits.
  * @property {number} [waitingSince] When it began to have no work in progress.
  * @property {boolean} [isCheckDue]
- * @property {boolean} [isReleased] It has been answered, and is not held.
- * @property {boolean} [hasConnection] At the last check, a connection could still reply to it.
- * @property {boolean} [isLast] Its process takes no further call.
+ * @property {{callbackWaitsForEmptyEventLoop?: unknown}} [context] The handler's second argument, with `hold_connections`.
+ * @property {boolean} [hasConnection] At the last check, it had work whose end cannot be recognized.
  * @property {boolean} [wasDisplaced] A later call took its instance while it was held.
  * @property {boolean} isFirst Of its scope.
  * @property {boolean} [hasResumed] It has sent a request after a wait.
@@ -72,6 +70,8 @@ const PRUNE_AT_MIN = 64;
 const LATE_WARNING = 'a timer or callback of this call sent a request after a later call had begun, and may have used the module '
   + 'variables of that call; await this work, or keep the user in a local variable';
 const SETTING_ADVICE = '; for replies on connections, turn on the policy setting `hold_connections`';
+const PROTOCOL_WARNING = 'several calls use a connection of an unknown protocol, a child process or a thread, so a reply that one of them '
+  + 'does not await can run during another and use its user; await every reply, or turn on the policy setting `hold_connections`';
 const WARN_LEVEL = 2;
 
 const { clearInterval, setInterval } = globalThis;
@@ -81,19 +81,37 @@ const held = new Set();
 /** @type {NodeJS.Timeout | undefined} */
 let checker;
 
-/** @param {Call | undefined} call */
-const holdsConnections = (call) => call !== undefined && (call.flags & HOLDS_CONNECTIONS) !== 0 && call.scope.isOneAtATime;
+/**
+ * With `hold_connections`, the handler gets the vendor's switch for a call that leaves a connection open.
+ * @param {Call} call
+ * @param {NonNullable<Call['context']>} context
+ */
+function noteContext(call, context) {
+  if ((call.flags & HOLDS_CONNECTIONS) === 0 || !call.scope.isOneAtATime) return;
+  context.callbackWaitsForEmptyEventLoop = true;
+  call.context = context;
+}
 
-/** The result of `Work` for a connection that may still reply. @param {Call} call */
+/** Whether work whose end cannot be recognized holds the instance for as long as it may go on. @param {Call} call */
+const holdsConnections = (call) => Boolean(call.context?.callbackWaitsForEmptyEventLoop);
+
+/** The result of `Work` for such work. @param {Call} call */
 function forConnection(call) {
   call.hasConnection = true;
   return IN_PROGRESS;
 }
 
 /** `console` no longer prints to the log of a call at its time limit. @param {Call} call */
-const warnOfConnection = (call) => frames.send(frames.LINE + WARN_LEVEL, call.id, 'this call did not await a reply of a connection, child process or '
-  + `thread, so its instance is occupied until the time limit of ${call.scope.timeLimitMs} ms and is not used again; await the reply, close the `
-  + 'connection, call unref() on it if no reply is needed, or turn off the policy setting `hold_connections`');
+const warnOfConnection = (call) => frames.send(frames.LINE + WARN_LEVEL, call.id, 'this call left a connection of an unknown protocol, a child process, a '
+  + `thread or a native callback open, so its instance was occupied until the time limit of ${call.scope.timeLimitMs} ms and is not used again; close `
+  + 'it, or await every reply and set `context.callbackWaitsForEmptyEventLoop = false` in the handler');
+
+/** A call uses such a connection after an earlier one. @param {Call | undefined} call */
+function warnOfUnknownProtocol(call) {
+  if (call === undefined || call.context || !call.scope.isOneAtATime || call.scope.hasWarned) return;
+  call.scope.hasWarned = true;
+  frames.send(frames.LINE + WARN_LEVEL, call.id, PROTOCOL_WARNING);
+}
 
 /** @param {Map<unknown, Work> | undefined} all @param {Call} call @param {number} now */
 function earliest(all, call, now) {
@@ -156,7 +174,7 @@ function noteRequest(isOfSdk) {
     if (call.wasLate || !(isOfSdk || call.wasDisplaced)) return;
     call.wasLate = true;
     report(call, { wasLate: true });
-    console.warn(LATE_WARNING + (holdsConnections(call) ? '' : SETTING_ADVICE));
+    console.warn(LATE_WARNING + (call.context ? '' : SETTING_ADVICE));
   } else if (call.waitingSince !== undefined && held.has(call)) {
     // Rounded, so that the node rarely has a new finding to store.
     report(call, { neededMs: FIRST_STEP_MS * Math.ceil((calls.uptimeMs() - call.waitingSince) / FIRST_STEP_MS) });
@@ -178,8 +196,7 @@ function hold(call, due) {
 
 /** @param {Call} call */
 function forget(call) {
-  [call.due, call.work, call.isReleased] = [undefined, undefined, true];
-  waiters.unwatch(call);
+  [call.due, call.work] = [undefined, undefined];
   if (held.delete(call)) frames.send(frames.RELEASED, call.id, '');
 }
 
@@ -235,23 +252,6 @@ function answer(call, isUrgent, send) {
   checkSoon(call);
 }
 
-/** Something has arrived for a call that has been answered. It is held again, unless a later call has begun. @param {Call} call */
-function resume(call) {
-  const { scope } = call;
-  if (!call.isReleased) return checkSoon(call);
-  if (call !== scope.latest || call.isLast || scope.isEnded || calls.uptimeMs() >= call.until) return;
-  if (scope.onHoldAgain) {
-    call.isReleased = false;
-    scope.onHoldAgain();
-    frames.send(frames.HELD_AGAIN, call.id, String(scope.version?.number));
-    return hold(call, IN_PROGRESS);
-  }
-  // The node counts this process as free. It lets a spoiled one finish its work.
-  call.isLast = true;
-  warnOfConnection(call);
-  frames.send(frames.SPOILED, 0, '');
-}
-
 /** A new call takes this scope. @param {Scope} scope */
 function displace({ latest }) {
   if (latest?.due === undefined) return;
@@ -274,5 +274,5 @@ const isEmpty = () => held.size === 0;
 
 module.exports = {
   ENDED, HOLDS_INTERVALS, IN_PROGRESS, MAY_REUSE, NONE,
-  add, answer, checkSoon, displace, expected, forConnection, furthest, holdsConnections, isEmpty, noteRequest, resume,
+  add, answer, checkSoon, displace, expected, forConnection, furthest, holdsConnections, isEmpty, noteContext, noteRequest, warnOfUnknownProtocol,
 };

@@ -16,7 +16,6 @@ const paths = require('./paths');
 const resources = require('./resources');
 const sdkCopies = require('./sdk-copies');
 const turns = require('./turns');
-const waiters = require('./waiters');
 
 /** @type {(name: string) => any} These modules have no types. */
 const load = require;
@@ -128,14 +127,9 @@ function limit(version) {
 }
 
 /** @param {Instance} instance */
-function occupy(instance) {
+function close(instance) {
   const { free } = instance.version;
   if (includes(free, instance)) free.splice(free.indexOf(instance), 1);
-}
-
-/** @param {Instance} instance */
-function close(instance) {
-  occupy(instance);
   instance.isClosed = true;
 }
 
@@ -147,7 +141,6 @@ function end(instance) {
   instance.isEnded = true;
   resources.release(instance);
   paths.release(instance);
-  waiters.unwatch(instance.latest);
 }
 
 /** The instance is in an unknown state. @param {Instance} instance */
@@ -227,7 +220,6 @@ function newInstance(version) {
     onLongTurn: (/** @type {number} */ elapsedMs) => extendOthers(version, elapsedMs),
     onEnter: () => turns.enter(instance),
     onRelease: (/** @type {boolean} */ isReusable) => onRelease(instance, isReusable),
-    onHoldAgain: () => occupy(instance),
     onRequest: (/** @type {import('node:http').ClientRequest} */ request) => resources.addRequest(instance, request),
     exit: (/** @type {unknown} */ status) => exit(instance, status),
     isQuiet: () => resources.isQuiet(instance),

@@ -8,6 +8,7 @@ const { apply } = Reflect;
 /** @type {(method: Function) => (self: unknown, ...values: unknown[]) => any} */
 const copy = (method) => (self, ...values) => apply(method, self, values);
 
+const find = copy(Array.prototype.find);
 const [inList, inText] = [copy(Array.prototype.includes), copy(String.prototype.includes)];
 
 module.exports = {
@@ -16,9 +17,11 @@ module.exports = {
   /** @type {(text: string, end: string) => boolean} */
   endsWith: copy(String.prototype.endsWith),
   /** @type {<T>(list: readonly T[], matches: (item: T) => unknown) => T | undefined} */
-  find: copy(Array.prototype.find),
+  find,
   /** @type {<T, U>(list: readonly T[], expand: (item: T) => U[]) => U[]} */
   flatMap: copy(Array.prototype.flatMap),
+  /** @type {(object: any, name: string) => any} A member that Node.js or a library keeps under a symbol. */
+  hidden: (object, name) => object?.[find(Object.getOwnPropertySymbols(object), (/** @type {symbol} */ symbol) => symbol.description === name) ?? ''],
   /** @type {(whole: string | readonly unknown[], part: unknown) => boolean} */
   includes: (whole, part) => (typeof whole === 'string' ? inText(whole, part) : inList(whole, part)),
   /** @type {(text: string, part: string, replacement: string) => string} */

@@ -7,7 +7,8 @@ const { EventEmitter } = require('node:events');
 const { syncBuiltinESMExports } = require('node:module');
 const net = require('node:net');
 const timers = require('node:timers');
-const { isOfAgent, isPoll, isUnreferenced, userOf } = require('./connections');
+const { isOfAgent, isUnreferenced, userOf } = require('./connections');
+const { isPoll } = require('./intervals');
 const requests = require('./requests');
 
 /** @type {(name: string) => any} This module has no types. */

@@ -2,11 +2,11 @@
 // Finds the timers, file operations and jobs in the thread pool that a call has started, from the resources that Node.js reports.
 
 const { AsyncResource, asyncWrapProviders, createHook, executionAsyncResource } = require('node:async_hooks');
-const { isPoll, isUnreferenced } = require('./connections');
+const { hasJustDisconnected, isUnreferenced, noteHttp2 } = require('./connections');
 const holds = require('./holds');
-const { find } = require('./intrinsics');
+const { isPoll } = require('./intervals');
+const { hidden } = require('./intrinsics');
 const loop = require('./loop');
-const waiters = require('./waiters');
 
 /** @type {(name: string) => any} This module has no types. */
 const load = require;
@@ -25,6 +25,8 @@ const CRYPTO_JOBS = /^(?!HTTP).*REQUEST$/;
 const called = new WeakSet();
 /** @type {WeakSet<object>} Those that can outlive their call, and serve later ones. */
 const handles = new WeakSet();
+/** @type {WeakMap<object, object>} The context in which a native module has started work. Node.js 24 does not restore it for the callback. */
+const origins = new WeakMap();
 
 /** @param {any} timer @returns {Work} */
 function ofTimer(timer) {
@@ -37,9 +39,6 @@ function ofTimer(timer) {
     return due;
   };
 }
-
-/** @type {(object: any, name: string) => any} A member that Node.js keeps under a symbol. */
-const hidden = (object, name) => object?.[find(Object.getOwnPropertySymbols(object), (symbol) => symbol.description === name) ?? ''];
 
 /** @param {any} handle @returns {any} The object through which a function uses it. */
 const ownerOf = (handle) => hidden(handle, 'owner_symbol');
@@ -65,19 +64,28 @@ function workOf(type, resource) {
   // A stream can stay open for later calls, and a resource of a native module need not call back at all.
   const since = calls.uptimeMs();
   if (type === 'HTTP2STREAM') return ofHttp2Stream(resource, since);
-  return type in asyncWrapProviders ? undefined : (call, now) => (called.has(resource) ? ENDED : holds.expected(since, call, now));
+  if (type in asyncWrapProviders) return undefined;
+  origins.set(resource, calls.context());
+  return (call, now) => (called.has(resource) ? ENDED : holds.holdsConnections(call) ? holds.forConnection(call) : holds.expected(since, call, now));
+}
+
+/** Later calls queue their requests while a driver pauses before it connects again, so that timer is their work too. @param {object} timer */
+function noteReconnection(timer) {
+  const { scope } = calls.context();
+  if (scope.isOneAtATime && scope.latest && hasJustDisconnected(scope)) scope.connections.set(timer, ofTimer(timer));
 }
 
 /** @type {(id: number, type: string, trigger: number, resource: object) => void} */
 function init(id, type, _trigger, resource) {
-  waiters.noteResource(type, resource);
   if (type === 'TickObject') return loop.countTick();
+  if (type === 'Timeout' && !loop.isOwn()) noteReconnection(resource);
+  if (type === 'HTTP2SESSION') loop.afterTurn(() => noteHttp2(ownerOf(resource)));
   // Older releases of Node.js also report promises.
   const call = type === 'Microtask' || type === 'PROMISE' || loop.isOwn() ? undefined : calls.current();
   if (call === undefined) return;
   call.hasOtherWork = true;
   // A timer that renews itself since the module was loaded is an interval.
-  const isOfCall = holds.holdsConnections(call) ? calls.context() !== call.scope.outside : calls.context() === call;
+  const isOfCall = call.context ? calls.context() !== call.scope.outside : calls.context() === call;
   if (call !== call.scope.latest || (type === 'Timeout' && !isOfCall)) return;
   const work = call.scope.isOneAtATime ? workOf(type, resource) : undefined;
   if (work) holds.add(call, id, work);
@@ -85,22 +93,23 @@ function init(id, type, _trigger, resource) {
 
 /** @param {number} id Of the resource whose callback is about to run. */
 function before(id) {
-  waiters.noteCallback();
+  const resource = executionAsyncResource();
+  const origin = origins.get(resource);
+  if (origin && origins.delete(resource)) calls.enter(origin);
   const context = calls.context();
   const { scope } = context;
   if (scope.version) scope.onEnter();
-  if (scope.latest?.work?.has(id)) called.add(executionAsyncResource());
+  if (scope.latest?.work?.has(id)) called.add(resource);
   if (context === scope.latest) holds.checkSoon(context);
-  else if (context.isOver && handles.has(executionAsyncResource())) calls.enter(calls.withoutUserOf(scope.latest));
+  else if (context.isOver && handles.has(resource)) calls.enter(calls.withoutUserOf(scope.latest));
 }
 
-/** The jobs of Web Crypto have no callback. */
-function trackWebCrypto() {
-  const prototype = Object.getPrototypeOf(globalThis.crypto.subtle);
-  for (const name of Object.keys(prototype)) {
-    const original = prototype[name];
+/** Tracks jobs that have a promise but no resource. @param {any} owner @param {string[]} names Its methods that start one. */
+function trackJobs(owner, names) {
+  for (const name of names) {
+    const original = owner[name];
     /** @type {(this: unknown, ...values: unknown[]) => Promise<unknown>} */
-    prototype[name] = function tracked(...values) {
+    owner[name] = function tracked(...values) {
       let due = IN_PROGRESS;
       const result = Reflect.apply(original, this, values).finally(() => (due = ENDED));
       holds.add(calls.current(), result, () => due);
@@ -112,7 +121,9 @@ function trackWebCrypto() {
 function start() {
   const options = { init, before, trackPromises: false };
   createHook(options).enable();
-  trackWebCrypto();
+  const webCrypto = Object.getPrototypeOf(globalThis.crypto.subtle);
+  trackJobs(webCrypto, Object.keys(webCrypto));
+  trackJobs(Reflect.get(globalThis, 'WebAssembly'), ['compile', 'instantiate']);
 }
 
 module.exports = { start };

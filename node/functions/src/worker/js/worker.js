@@ -13,6 +13,7 @@ const connections = require('./connections');
 const direct = require('./direct');
 const frames = require('./frames');
 const holds = require('./holds');
+const intervals = require('./intervals');
 const { includes } = require('./intrinsics');
 const legacy = require('./legacy');
 const { load } = require('./load');
@@ -65,6 +66,7 @@ function start(options) {
   network.start(options.network);
   requests.start();
   connections.start();
+  intervals.start();
   work.start();
   sdk.start();
   openid.startForCalls(calls);
@@ -157,7 +159,7 @@ function invoke(id, payload, instance) {
       const event = openid.parseEvent(text, identity.TCB_SOURCE, (pattern) => mentions(instance?.version ?? assignment, pattern));
       const { module, member } = instance?.target ?? target;
       const answer = (error, value) => (error ? fail(call, error) : succeed(call, value, false, true));
-      connections.noteCall(call);
+      holds.noteContext(call, context);
       const returned = module[member](event, context, answer);
       if (isPromise(returned)) returned.then((value) => succeed(call, value, true), (error) => fail(call, error, false));
       // Only who asks for the callback is waited for.
