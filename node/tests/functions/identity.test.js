@@ -50,8 +50,10 @@ test.before(async () => {
   harness.cli('deploy', folderWith(harness, {
     alone: generated({ sharedWorker: false }), shared: generated(), neighbour: generated(), who: { main: async () => process.env.WX_OPENID },
     pooled: {
-      preamble: `const pool = require('mysql2/promise').createPool(${JSON.stringify(servers.mysql)}); let calls = 0;`,
+      preamble: 'let [pool, calls] = [undefined, 0];',
+      // With `maxIdle`, the pool renews a timer for ever.
       main: `async ({ awaits }) => {
+        pool ??= require('mysql2/promise').createPool(${JSON.stringify({ ...servers.mysql, maxIdle: 5 })});
         if (awaits) await Promise.all([pool.query('SLEEP 1'), pool.query('SLEEP 2')]);
         else pool.query('SLEEP 5000');
         return ++calls;

@@ -118,12 +118,17 @@ async fn an_idle_connection_holds_nothing_if_its_protocol_is_known_or_the_functi
 #[tokio::test]
 async fn a_connection_that_is_held_at_the_time_limit_ends_with_its_instance() {
     let timeout = Duration::from_secs(2);
+    let pending = [
+        "send(3500, report)",
+        // A driver gives up its connection, and tries again after the time limit.
+        "await query(0); socket.destroy(); socket = undefined; setTimeout(report, 60_000)",
+    ];
     let known = with_ann_then_bob(
         Setup::Redis { holds: false },
         timeout,
-        &["send(3500, report)"],
-        async |_, result, mut lines| {
-            assert_eq!(result, "bob 1");
+        &pending,
+        async |work, result, mut lines| {
+            assert_eq!(result, "bob 1", "{work}");
             assert!(lines.try_recv().is_err());
         },
     );
@@ -172,6 +177,22 @@ async fn the_pause_before_a_driver_connects_again_holds_later_calls_too() {
         call_as(&kit, &function, user).await;
     }
     assert_eq!(lines.recv().await.unwrap(), "ann");
+}
+
+#[tokio::test]
+async fn a_message_on_a_connection_that_no_call_has_used_has_no_user() {
+    let server = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let port = server.local_addr().unwrap().port();
+    let text = r"
+        require('net').connect(PORT, '127.0.0.1').unref().on('data', () => console.log(process.env.WX_OPENID));
+        exports.main = async () => {};";
+    let kit = at_capacity(false).await;
+    let function = kit.function("listens", &text.replace("PORT", &port.to_string()));
+    call_as(&kit, &function, "ann").await;
+    let (_, mut lines) = call_as(&kit, &function, "bob").await;
+    let (mut peer, _) = server.accept().await.unwrap();
+    peer.write_all(b"news").await.unwrap();
+    assert_eq!(lines.recv().await.unwrap(), "undefined");
 }
 
 #[tokio::test]

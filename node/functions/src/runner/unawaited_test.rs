@@ -4,6 +4,8 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use serde_json::json;
+use tokio::io::AsyncWriteExt;
+use tokio::net::TcpListener;
 use tokio::sync::mpsc;
 
 use super::kit_test::{Kit, LONG, invocation, until};
@@ -61,6 +63,30 @@ async fn it_keeps_the_module_variables_from_the_next_call() {
             assert_eq!(lines.recv().await.unwrap(), format!("{user} {user}"));
         }
     }
+}
+
+#[tokio::test]
+async fn what_a_module_starts_is_work_of_the_first_call() {
+    let text = r"
+        const ready = new Promise((done) => require('http').get('http://127.0.0.1:PORT', done));
+        let openid;
+        exports.main = async () => { openid = process.env.WX_OPENID; ready.then(() => console.log(openid)); };";
+    let case = async |is_shared| {
+        let kit = at_capacity(is_shared).await;
+        let server = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let port = server.local_addr().unwrap().port();
+        let function = kit.function("ready", &text.replace("PORT", &port.to_string()));
+        let (_, mut lines) = call_as(&kit, &function, "ann").await;
+        let respond = async {
+            let (mut peer, _) = server.accept().await.unwrap();
+            tokio::time::sleep(Duration::from_secs(1)).await;
+            peer.write_all(b"HTTP/1.1 204 OK\r\n\r\n").await.unwrap();
+            peer
+        };
+        tokio::join!(call_as(&kit, &function, "bob"), respond);
+        assert_eq!(lines.recv().await.unwrap(), "ann");
+    };
+    tokio::join!(case(false), case(true));
 }
 
 #[tokio::test]

@@ -74,6 +74,7 @@ const workOf = (connection, state, scope) => (call, now) => {
   if (state.isOfFetch) return hidden(connection, 'parser')?.paused ? NONE : IN_PROGRESS;
   if (!holds.holdsConnections(call)) {
     const isOpening = Boolean(connection.connecting || connection.secureConnecting);
+    call.mayBeQueued ||= isOpening;
     return state.estimate.due(call, now, { isOpening, awaitsEnd: connection instanceof ChildProcess && connection.listenerCount('close') > 0 });
   }
   // `work.js` finds the streams of a session.
@@ -138,8 +139,8 @@ function noteReceived(stream, data) {
   if (state === undefined) return;
   if (Buffer.isBuffer(data)) state.follower = wire.advance(state.follower, 'received', data);
   holds.checkSoon(state.scope.latest);
-  if (state.follower) return;
-  state.estimate.noteReceived(data !== null && state.scope.isOneAtATime && !state.isOfFetch && !isHttp(connection));
+  if (state.follower) state.scope.hasDatabase = true;
+  else state.estimate.noteReceived(data !== null && state.scope.isOneAtATime && !state.isOfFetch && !isHttp(connection));
 }
 
 /** A process or thread that a call starts is expected to send something. @param {import('node:events').EventEmitter} connection */
@@ -157,6 +158,20 @@ function noteClosed(connection) {
 }
 
 /** @param {any} connection */
+function noteDisconnected(connection) {
+  const state = states.get(connection);
+  if (state === undefined || state.isOfFetch || (!state.follower && unreferenced.has(connection))) return;
+  disconnected = state.scope;
+  afterTurn(() => (disconnected = undefined));
+}
+
+/** A driver destroys a connection whose handshake has failed. @param {any} socket */
+function noteDestroyed(socket) {
+  const connection = connectionOf(socket);
+  if (!socket.destroyed && states.get(connection)?.follower) noteDisconnected(connection);
+}
+
+/** @param {any} connection */
 function contextOf(connection) {
   const state = states.get(connection);
   const context = calls.context();
@@ -164,7 +179,8 @@ function contextOf(connection) {
   if (latest === undefined) return context;
   if (state?.follower) return state.sender === latest || latest.isFirst ? latest : calls.withoutUserOf(latest);
   const call = (isOneAtATime && state?.estimate.call) || (context.withoutUserOf ?? context);
-  if (call === outside && isOneAtATime) return context;
+  // The first call may have queued a message behind the handshake of a connection that its module has opened.
+  if (call === outside && isOneAtATime && (latest.isFirst || state === undefined)) return context;
   if (call === latest && !call.hasOverlapped && !(Number(state?.estimate.sharedUntil) > calls.uptimeMs())) return call;
   return calls.withoutUserOf(call.isOver === false ? call : latest);
 }
@@ -200,12 +216,8 @@ function onSocketEvent(socket, name) {
   if (isOfAgent(socket)) return undefined;
   const connection = connectionOf(socket);
   if (childOfPipe.has(socket)) return name === 'data' ? contextOf(connection) : contextOfEnd(connection);
-  const state = states.get(connection);
-  if (name === 'connect' || name === 'secureConnect') state?.estimate.noteConnected();
-  if ((name === 'close' || name === 'error') && state && !state.isOfFetch && !unreferenced.has(connection)) {
-    disconnected = state.scope;
-    afterTurn(() => (disconnected = undefined));
-  }
+  if (name === 'connect' || name === 'secureConnect') states.get(connection)?.estimate.noteConnected();
+  if (name === 'close' || name === 'error') noteDisconnected(connection);
   return contextOf(connection);
 }
 
@@ -213,6 +225,7 @@ function trackSockets() {
   observe(Socket.prototype, 'connect', noteOpened);
   for (const name of ['write', 'end']) observe(Socket.prototype, name, noteWrite);
   observe(Socket.prototype, 'push', noteReceived);
+  observe(Socket.prototype, 'destroy', noteDestroyed);
   bindEvents(Socket.prototype, onSocketEvent);
   subscribe('undici:client:sendHeaders', (/** @type {any} */ { request, socket }) => {
     Object.assign(states.get(connectionOf(socket)) ?? {}, { isOfFetch: !request.upgrade });

@@ -24,10 +24,12 @@ const frames = load('./frames');
  * @property {boolean} isEnded
  * @property {number} timeLimitMs
  * @property {Call} [latest]
+ * @property {Call} outside The context of code that no call has started. It collects work until the first call.
  * @property {Map<unknown, Work>} connections They outlive calls, as do the pauses before a driver connects again.
  * @property {{number: number}} [version]
  * @property {() => void} [onEnter] Its code is about to run.
  * @property {(isReusable: boolean) => void} [onRelease]
+ * @property {boolean} [hasDatabase] It has had a connection whose protocol is known.
  * @property {boolean} [hasWarned] Of a connection whose protocol is unknown.
  */
 
@@ -48,6 +50,7 @@ const frames = load('./frames');
  * @property {boolean} [isCheckDue]
  * @property {{callbackWaitsForEmptyEventLoop?: unknown}} [context] The handler's second argument, with `hold_connections`.
  * @property {boolean} [hasConnection] At the last check, it had work whose end cannot be recognized.
+ * @property {boolean} [mayBeQueued] At the last check, a driver was about to connect, and may have had a request in its queue.
  * @property {boolean} [wasDisplaced] A later call took its instance while it was held.
  * @property {boolean} isFirst Of its scope.
  * @property {boolean} [hasResumed] It has sent a request after a wait.
@@ -82,11 +85,14 @@ const held = new Set();
 let checker;
 
 /**
- * With `hold_connections`, the handler gets the vendor's switch for a call that leaves a connection open.
+ * A handler is about to run. It may wait for what its modules have started, so that is its work too.
+ * With `hold_connections`, it gets the vendor's switch for a call that leaves a connection open.
  * @param {Call} call
  * @param {NonNullable<Call['context']>} context
  */
-function noteContext(call, context) {
+function begin(call, context) {
+  const { outside } = call.scope;
+  if (outside.work) [call.work, outside.work] = [new Map([...outside.work, ...(call.work ?? [])]), undefined];
   if ((call.flags & HOLDS_CONNECTIONS) === 0 || !call.scope.isOneAtATime) return;
   context.callbackWaitsForEmptyEventLoop = true;
   call.context = context;
@@ -104,7 +110,7 @@ function forConnection(call) {
 /** `console` no longer prints to the log of a call at its time limit. @param {Call} call */
 const warnOfConnection = (call) => frames.send(frames.LINE + WARN_LEVEL, call.id, 'this call left a connection of an unknown protocol, a child process, a '
   + `thread or a native callback open, so its instance was occupied until the time limit of ${call.scope.timeLimitMs} ms and is not used again; close `
-  + 'it, or await every reply and set `context.callbackWaitsForEmptyEventLoop = false` in the handler');
+  + 'it, call unref() on a subscription or one-way connection, or await every reply and set `context.callbackWaitsForEmptyEventLoop = false` in the handler');
 
 /** A call uses such a connection after an earlier one. @param {Call | undefined} call */
 function warnOfUnknownProtocol(call) {
@@ -128,7 +134,7 @@ function earliest(all, call, now) {
 function dueOf(call) {
   if (call.requests > 0) return IN_PROGRESS;
   const now = calls.uptimeMs();
-  call.hasConnection = false;
+  [call.hasConnection, call.mayBeQueued] = [false, false];
   const due = Math.min(earliest(call.work, call, now), earliest(call.scope.connections, call, now));
   if (due > call.until) return NONE;
   const isLoop = call.isFirst && call.hasResumed && now - (call.until - call.scope.timeLimitMs) > LOOP_AFTER_MS;
@@ -147,15 +153,27 @@ function expected(since, call, now) {
   return Math.min(since + step, call.until - 1);
 }
 
-/** Notes work of a call that has its instance. @param {Call | undefined} call @param {unknown} key @param {Work} work */
-function add(call, key, work) {
-  if (!call?.scope.isOneAtATime || call.scope.latest !== call) return;
+/** @param {Call} call @param {unknown} key @param {Work} work */
+function insert(call, key, work) {
   call.work ??= new Map();
   if (call.work.size >= (call.pruneAt ?? PRUNE_AT_MIN)) {
     earliest(call.work, call, calls.uptimeMs());
     call.pruneAt = Math.max(PRUNE_AT_MIN, call.work.size * 2);
   }
   call.work.set(key, work);
+}
+
+/** Whether work that starts now belongs to the first call of this scope, which has not begun. @param {Scope} scope */
+const isLoading = (scope) => scope.latest === undefined && scope.isOneAtATime && scope.timeLimitMs > 0;
+
+/** Notes work of the running code, if its call still has its instance. @param {unknown} key @param {Work} work */
+function add(key, work) {
+  const [call, { scope }] = [calls.current(), calls.context()];
+  if (scope.isOneAtATime && call !== undefined && call === scope.latest) return insert(call, key, work);
+  if (!isLoading(scope)) return;
+  // A module may start a stream that serves all calls, and would otherwise end each instance after its first.
+  const until = calls.uptimeMs() + scope.timeLimitMs;
+  insert(scope.outside, key, (first, now) => (now < until || holdsConnections(first) ? work(first, now) : ENDED));
 }
 
 /** @param {Call} call @param {{areForgotten?: true, neededMs?: number, wasLate?: true}} finding The node's `Timers`. */
@@ -214,7 +232,7 @@ function check(call) {
   if (due !== NONE && now < call.until) return hold(call, due);
   if (call.hasConnection) warnOfConnection(call);
   else if (!call.hasResumed && now - (call.waitingSince ?? now) >= FORGOTTEN_AFTER_MS) report(call, { areForgotten: true });
-  release(call, due !== IN_PROGRESS);
+  release(call, due !== IN_PROGRESS && !call.mayBeQueued);
 }
 
 function checkAll() {
@@ -274,5 +292,5 @@ const isEmpty = () => held.size === 0;
 
 module.exports = {
   ENDED, HOLDS_INTERVALS, IN_PROGRESS, MAY_REUSE, NONE,
-  add, answer, checkSoon, displace, expected, forConnection, furthest, holdsConnections, isEmpty, noteContext, noteRequest, warnOfUnknownProtocol,
+  add, answer, begin, checkSoon, displace, expected, forConnection, furthest, holdsConnections, isEmpty, isLoading, noteRequest, warnOfUnknownProtocol,
 };

@@ -30,7 +30,7 @@ function progressOf({ _closed: isClosed, res: response }) {
 function track(request) {
   if (contexts.has(request)) return;
   contexts.set(request, calls.context());
-  holds.add(calls.current(), request, () => progressOf(request));
+  holds.add(request, () => progressOf(request));
   holds.noteRequest(Boolean(request.hasHeader?.('x-sdk-version')));
   calls.instance()?.onRequest(request);
 }
@@ -72,7 +72,7 @@ function trackFetch() {
   const original = globalThis.fetch;
   globalThis.fetch = async function fetch(input, options) {
     let progress = () => IN_PROGRESS;
-    holds.add(calls.current(), progress, () => progress());
+    holds.add(progress, () => progress());
     holds.noteRequest(false);
     try {
       const response = await original(input, options);

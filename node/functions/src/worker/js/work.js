@@ -2,10 +2,11 @@
 // Finds the timers, file operations and jobs in the thread pool that a call has started, from the resources that Node.js reports.
 
 const { AsyncResource, asyncWrapProviders, createHook, executionAsyncResource } = require('node:async_hooks');
+const { getCallSites } = /** @type {{getCallSites?: (count: number) => Array<{scriptName: string}>}} */ (require('node:util'));
 const { hasJustDisconnected, isUnreferenced, noteHttp2 } = require('./connections');
 const holds = require('./holds');
 const { isPoll } = require('./intervals');
-const { hidden } = require('./intrinsics');
+const { find, hidden, startsWith } = require('./intrinsics');
 const loop = require('./loop');
 
 /** @type {(name: string) => any} This module has no types. */
@@ -20,6 +21,10 @@ const { ENDED, HOLDS_INTERVALS, IN_PROGRESS, NONE } = holds;
 const OPERATIONS = /^(FSREQ|FILEHANDLECLOSEREQ|GET(ADDR|NAME)INFOREQWRAP|QUERYWRAP)/;
 /** So do these, unless they run synchronously. */
 const CRYPTO_JOBS = /^(?!HTTP).*REQUEST$/;
+/** The timers of these files close idle connections and monitor servers. */
+const POOLS = /node_modules.(pg-pool.index|sequelize-pool.lib.Pool|mysql2.lib.(base.)?pool|mongodb.lib.(sdam.monitor|cmap.connection_pool))\.js$/;
+/** Enough to reach the caller of `setTimeout` from the hook. */
+const FRAMES_MAX = 12;
 
 /** @type {WeakSet<object>} The resources that have called back. */
 const called = new WeakSet();
@@ -72,7 +77,29 @@ function workOf(type, resource) {
 /** Later calls queue their requests while a driver pauses before it connects again, so that timer is their work too. @param {object} timer */
 function noteReconnection(timer) {
   const { scope } = calls.context();
-  if (scope.isOneAtATime && scope.latest && hasJustDisconnected(scope)) scope.connections.set(timer, ofTimer(timer));
+  if (!scope.isOneAtATime || !scope.latest || !hasJustDisconnected(scope)) return;
+  const work = ofTimer(timer);
+  scope.connections.set(timer, /** @type {Work} */ (call, now) => {
+    const due = work(call, now);
+    if (due === ENDED || due === NONE) return due;
+    call.mayBeQueued = true;
+    return Math.min(due, call.until - 1);
+  });
+}
+
+/** Whether the code that is setting a timer maintains a pool. Before Node.js 22.14, that is not known. @param {import('./holds').Call} call */
+function isInPool({ isFirst, scope }) {
+  // Reading the stack takes time, so other functions do it only in their first call.
+  if (!scope.isOneAtATime || !(isFirst || scope.hasDatabase)) return false;
+  const caller = find(getCallSites?.(FRAMES_MAX) ?? [], ({ scriptName }) => !startsWith(scriptName, 'node:') && !startsWith(scriptName, __dirname));
+  return POOLS.test(caller?.scriptName ?? '');
+}
+
+/** Of what a module starts, timers and the resources of native modules often last for ever. @type {(id: number, type: string, resource: object) => void} */
+function noteLoadingWork(id, type, resource) {
+  const ends = type === 'Immediate' || type === 'ZLIB' || OPERATIONS.test(type) || CRYPTO_JOBS.test(type);
+  const work = ends && holds.isLoading(calls.context().scope) ? workOf(type, resource) : undefined;
+  if (work) holds.add(id, work);
 }
 
 /** @type {(id: number, type: string, trigger: number, resource: object) => void} */
@@ -81,14 +108,15 @@ function init(id, type, _trigger, resource) {
   if (type === 'Timeout' && !loop.isOwn()) noteReconnection(resource);
   if (type === 'HTTP2SESSION') loop.afterTurn(() => noteHttp2(ownerOf(resource)));
   // Older releases of Node.js also report promises.
-  const call = type === 'Microtask' || type === 'PROMISE' || loop.isOwn() ? undefined : calls.current();
-  if (call === undefined) return;
+  if (type === 'Microtask' || type === 'PROMISE' || loop.isOwn()) return;
+  const call = calls.current();
+  if (call === undefined) return noteLoadingWork(id, type, resource);
   call.hasOtherWork = true;
   // A timer that renews itself since the module was loaded is an interval.
   const isOfCall = call.context ? calls.context() !== call.scope.outside : calls.context() === call;
-  if (call !== call.scope.latest || (type === 'Timeout' && !isOfCall)) return;
+  if (call !== call.scope.latest || (type === 'Timeout' && (!isOfCall || isInPool(call)))) return;
   const work = call.scope.isOneAtATime ? workOf(type, resource) : undefined;
-  if (work) holds.add(call, id, work);
+  if (work) holds.add(id, work);
 }
 
 /** @param {number} id Of the resource whose callback is about to run. */
@@ -99,8 +127,8 @@ function before(id) {
   const context = calls.context();
   const { scope } = context;
   if (scope.version) scope.onEnter();
-  if (scope.latest?.work?.has(id)) called.add(resource);
-  if (context === scope.latest) holds.checkSoon(context);
+  if ((scope.latest ?? scope.outside).work?.has(id)) called.add(resource);
+  if (context === scope.latest || context === scope.outside) holds.checkSoon(scope.latest);
   else if (context.isOver && handles.has(resource)) calls.enter(calls.withoutUserOf(scope.latest));
 }
 
@@ -112,7 +140,7 @@ function trackJobs(owner, names) {
     owner[name] = function tracked(...values) {
       let due = IN_PROGRESS;
       const result = Reflect.apply(original, this, values).finally(() => (due = ENDED));
-      holds.add(calls.current(), result, () => due);
+      holds.add(result, () => due);
       return result;
     };
   }

@@ -159,7 +159,7 @@ function invoke(id, payload, instance) {
       const event = openid.parseEvent(text, identity.TCB_SOURCE, (pattern) => mentions(instance?.version ?? assignment, pattern));
       const { module, member } = instance?.target ?? target;
       const answer = (error, value) => (error ? fail(call, error) : succeed(call, value, false, true));
-      holds.noteContext(call, context);
+      holds.begin(call, context);
       const returned = module[member](event, context, answer);
       if (isPromise(returned)) returned.then((value) => succeed(call, value, true), (error) => fail(call, error, false));
       // Only who asks for the callback is waited for.
