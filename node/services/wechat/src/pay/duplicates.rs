@@ -77,7 +77,7 @@ fn refusal(key: &OrderKey, earlier: &str, is_made: bool) -> Refusal {
     let (number, fen) = (&key.number, key.fen);
     let outcome = match is_made {
         true => "was made, but the app has not received its result",
-        false => "still has an unknown outcome",
+        false => "is in progress or still has an unknown outcome",
     };
     Refusal {
         code: "DUPLICATE_REFUND".to_owned(),

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use bson::{Document, doc};
 use futures::{StreamExt as _, TryStreamExt as _};
-use serde_json::Value;
+use serde_json::{Value, json};
 use yunbase_base::call::ReadLevel;
 
 use super::Outcome;
@@ -70,7 +70,7 @@ impl Wechat {
             self.schedule_lookup(context, &key).await?;
         }
         // Stored first, because a function is most likely to query a refund whose response was lost.
-        let is_new = self.record_request(context, &key, &body).await?;
+        let is_new = self.record_request(context, &key, arguments).await?;
         // Concurrent requests can both pass the first check. The one that was stored later now finds the other.
         let reply = match check().await? {
             Some(refusal) => Err(refusal),
@@ -102,10 +102,15 @@ impl Wechat {
         &self,
         context: &Context,
         key: &OrderKey,
-        body: &Value,
+        arguments: &Arguments,
     ) -> crate::Result<bool> {
         let (refunds, now_ms) = (self.collection(context, REFUNDS), self.clock.now_unix_ms());
-        let mut requested = RefundNumbers::of(key, body, now_ms);
+        // The request itself has only one of the order's numbers.
+        let numbers = json!({
+            "out_trade_no": arguments.text("out_trade_no")?,
+            "transaction_id": arguments.text("transaction_id")?,
+        });
+        let mut requested = RefundNumbers::of(key, &numbers, now_ms);
         requested.unanswered_at_ms = Some(now_ms);
         if refunds.insert(&requested).await? {
             return Ok(true);

@@ -107,6 +107,17 @@ async fn a_new_number_is_refused_until_a_result_has_the_earlier_refund() {
 }
 
 #[tokio::test]
+async fn a_request_with_both_numbers_of_its_order_blocks_a_retry_with_either() {
+    let shop = Shop::upgraded().await;
+    let both = |number| with(request(number), "transaction_id", "t1");
+    shop.lose(&both("r1")).await;
+    for omitted in ["out_trade_no", "transaction_id"] {
+        let retry = with(both("r2"), omitted, Value::Null);
+        shop.assert_refused(&retry, "r1", UNKNOWN).await;
+    }
+}
+
+#[tokio::test]
 async fn only_an_accepted_notice_answers_a_refund() {
     let shop = Shop::upgraded().await;
     shop.attempt(ACCEPT).await;
