@@ -247,7 +247,11 @@ fn routes(
         map: node.map.clone(),
         authenticator: authenticator.clone(),
     };
-    let policies = PolicyService::new(services.store.clone(), authenticator);
+    let policies = PolicyService::new(
+        services.store.clone(),
+        authenticator,
+        services.functions.declarations(),
+    );
     let policies = Routes::new(policies.into_server()).into_axum_router();
     let for_operators = grpc_services(node, services, files)
         .into_routes(
@@ -403,6 +407,7 @@ fn grpc_services(node: &Replication, services: &Services, files: Arc<FileService
         file_links: FileLinkService::new(files, authenticator()),
         functions: services.functions.service(authenticator()),
         workers: WorkersService {
+            map: node.map.clone(),
             functions: services.functions.clone(),
             authenticator: authenticator(),
         },

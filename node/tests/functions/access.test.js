@@ -5,7 +5,7 @@ const assert = require('node:assert/strict');
 const path = require('node:path');
 const { after, before, test } = require('node:test');
 const { Cluster } = require('../internet/cluster');
-const { write } = require('../internet/programs');
+const { scratch, write } = require('../internet/programs');
 const { retry } = require('../lib/wait');
 const { startStandIn } = require('../wechat/stand-in');
 
@@ -18,7 +18,7 @@ const ECHO = 'exports.main = async (event) => event';
 const pathsOf = (name) => [{ type: 'http', path: `/${name}/open` }, { type: 'http', path: `/${name}/member`, auth: true }];
 const ORDERING = `const cloud = require('wx-server-sdk');
   cloud.init({ env: cloud.DYNAMIC_CURRENT_ENV });
-  exports.main = async ({ order }) => order ? (await cloud.cloudPay.unifiedOrder({ functionName: 'paid', ...order })).resultCode : 'called'`;
+  exports.main = async ({ order }) => order ? cloud.cloudPay.unifiedOrder({ functionName: 'paid', ...order }) : 'called'`;
 /** Passes its event on, or writes a notice itself, as for a payment from a balance. */
 const RELAY = `exports.main = async (event) => {
   const { to, own, ...data } = event.body ? JSON.parse(event.body) : event;
@@ -38,7 +38,9 @@ const passingTo = (name) => `exports.main = async (event) => {
 }`;
 const CLOSE_ORDER = "require('@cloudbase/node-sdk').init().database().collection('orders').where({ no: event.outTradeNo, state: 'open' }).update({ state: 'closed' })";
 const NOTICE = { resultCode: 'SUCCESS', outTradeNo: 'no-1', nonceStr: 'a'.repeat(32) };
+const REPOSITORY = ['--repo', path.join(scratch, 'backups'), '--password-file', write('password', 'a long password 1'), '--env', 'prod'];
 
+const payments = {};
 let wechat, ann, visitor;
 
 async function post(route, token, body = {}, headers = {}) {
@@ -65,7 +67,9 @@ async function warningsOf(...words) {
 
 async function placeOrder(functionName) {
   const order = { body: 'tea', outTradeNo: `no-${functionName}`, totalFee: 990, spbillCreateIp: '127.0.0.1', envId: 'prod', functionName };
-  assert.equal((await call('checkout', ann, { order })).body, 'SUCCESS');
+  const { body } = await call('checkout', ann, { order });
+  assert.equal(body.resultCode, 'SUCCESS');
+  payments[functionName] = body.payment;
 }
 
 async function openFunctions() {
@@ -294,4 +298,137 @@ test('the error of a code sender shows no code in its trace or its log', async (
     await retry(async () => assert.match(await cluster.cli(...words), /code[\\":]+\*{6}/));
     assert.doesNotMatch(await cluster.cli(...words, '-o', 'json'), /code[\\":]+\d{6}/);
   }
+});
+
+const doctor = async () => {
+  const { stdout, stderr } = await cluster.attempt(['doctor', '-o', 'json']);
+  return { notes: stderr, named: (name) => JSON.parse(stdout).filter(({ check }) => check === name).map(({ subject }) => subject) };
+};
+/** Deploys all functions with these lists, and returns the outcome of the command. */
+function declare(lists, policy, ...words) {
+  const functions = Object.fromEntries(Object.entries(lists).map(([name, callers]) => [name, { callers }]));
+  return cluster.attempt(['deploy', path.dirname(write('functions/yunbase.json', JSON.stringify({ functionRoot: '.', policy, functions }))), ...words]);
+}
+const calling = (name, data) => `exports.main = async () => {
+  const resultCode = 'SUCCESS', userInfo = JSON.parse('{"openId":"o-member"}');
+  return require('@cloudbase/node-sdk').init().callFunction({ name: '${name}', data: ${data} }).then(({ result }) => result, ({ message }) => message);
+}`;
+const LISTS = {
+  ...Object.fromEntries(['byNumber', 'handing', 'receiver'].map((name) => [name, ['@wechat']])),
+  ...Object.fromEntries(['bySource', 'byStatus', 'checkout', 'support'].map((name) => [name, ['@wechat', '@users']])),
+  paid: ['@wechat', 'balance'],
+  settle: ['handing'],
+  lookup: ['@users'],
+};
+
+test('a refusal of a program of 0.4.0 names the declaration with which it works', async () => {
+  await cluster.deploy({ balance: { source: calling('paid', "{ resultCode, outTradeNo: 'no-1' }") }, member: { source: calling('page', '{ userInfo }') } });
+  const parcel = { action: 'return', outTradeNo: 'no-1', returnCode: 'SF123' };
+  assert.equal((await call('bySource', ann, parcel)).status, 403);
+  await cluster.cli('policy', 'set', 'strict_callbacks=false', 'invoke.member=true');
+  assert.equal((await call('bySource', ann, parcel)).body, 'listed');
+  for (const forged of [{ returnCode: 'SUCCESS' }, { returnCode: 'FAIL' }, { tradeState: 'SUCCESS' }]) {
+    assert.match((await call('bySource', ann, { ...parcel, ...forged })).body.message, /list "@users:any-event" among the `callers` of `bySource`/);
+  }
+  assert.match((await call('balance', ann)).body, /list "balance" among the `callers` of `paid`/);
+  assert.deepEqual((await call('member', visitor)).body.userInfo, {});
+  const advice = ['"balance" among the `callers` of `paid`', '"member" among the `callers` of `page`', '"@users:any-event" among the `callers` of `bySource`'];
+  const before = await doctor();
+  assert.deepEqual(advice.filter((text) => before.notes.includes(text)), advice);
+  assert.deepEqual(before.named('source_only_mentioned'), ['bySource']);
+  for (const notes of [before.notes, await warningsOf('policy', 'show')]) assert.match(notes, /compatibility 0.6 would change[^]*hold_connections = true/);
+
+  const lists = { paid: LISTS.paid, page: ['@users', 'member'], bySource: ['@wechat', '@users:any-event'], support: ['@wechat', '@users:any-event'] };
+  assert.equal((await declare(lists)).status, 0);
+  assert.equal((await call('bySource', ann, NOTICE)).body, 'listed');
+  assert.equal((await call('support', ann, { MsgType: 'text' })).body, 'stored');
+  assert.equal((await call('balance', ann)).body.resultCode, 'SUCCESS');
+  assert.deepEqual((await call('member', visitor)).body.userInfo, { openId: 'o-member' });
+  assert.deepEqual((await call('relay', visitor, { to: 'page', userInfo: { openId: 'o-ann' } })).body.outcome.userInfo, {});
+  const after = await doctor();
+  assert.deepEqual([...advice.filter((text) => after.notes.includes(text)), ...after.named('source_only_mentioned')], []);
+  assert.match(await warningsOf('policy', 'unset', ...Object.keys(lists).map((name) => `callers.${name}`)), /`paid` loses its `callers`/);
+});
+
+test('compatibility 0.6 is refused until each guarded function has a list', async () => {
+  const { status, stderr } = await declare({}, { compatibility: '0.6' });
+  assert.equal(status, 2, stderr);
+  const missing = JSON.parse(`{${stderr.match(/"\w+": \{.*\}/g)}}`);
+  assert.deepEqual(Object.keys(missing), Object.keys(LISTS).sort());
+  assert.deepEqual([missing.paid, missing.settle, missing.lookup].map(({ callers }) => callers), [['@wechat'], ['handing'], ['@users']]);
+  await cluster.cli('backup', 'create', ...REPOSITORY);
+  // Text that would have opened these functions.
+  const mention = "console.log('wx_paycallback', 'wx_push', 'unifiedOrder');";
+  for (const name of ['paid', 'receiver']) write(`functions/${name}/index.js`, mention + ECHO);
+  assert.equal((await declare(LISTS, { compatibility: '0.6', shared_workers: false })).status, 0);
+  assert.match(await cluster.cli('policy', 'show'), /"hold_connections","value":"true","source":"compatibility"/);
+});
+
+test('at 0.6, the lists refuse every forged event', async () => {
+  const number = { outTradeNo: 'no-1' };
+  // A relay without a list would refuse most of these itself.
+  await cluster.cli('policy', 'set', 'callers.relay=@users:any-event');
+  for (const [to, event] of [
+    ...['paid', 'byNumber', 'handing', 'settle', 'receiver'].map((name) => [name, number]),
+    ...['checkout', 'bySource', 'page'].map((name) => [name, NOTICE]),
+    ['byStatus', { resultCode: 'SUCCESS' }],
+    ['checkout', { ...number, refundStatus: 'requested' }],
+    ['support', { MsgType: 'text' }],
+  ]) {
+    assert.equal((await call(to, ann, event)).status, 403, to);
+    const passedOn = [await call('relay', ann, { to, ...event }), await post('/http/prod/relay/open', undefined, { to, ...event })];
+    assert.deepEqual(passedOn.map(({ body }) => body.outcome), Array(2).fill('PERMISSION_DENIED'), to);
+    assert.equal((await call(to, KEY, event)).status, 200, to);
+  }
+  for (const name of ['byStatus', 'hook']) assert.equal((await post(`/http/prod/${name}/open`, undefined, NOTICE)).status, 403);
+  assert.equal((await invoke(ann, { function_name: 'byStatus', request_data: '{"resultCode":"SUCCESS"\r}' })).code, 'PERMISSION_DENIED');
+  assert.equal((await call('hook', ann, number)).body.outcome, 'PERMISSION_DENIED');
+  assert.equal((await call('relay', ann, { to: 'paid', own: 'no-1' })).body.outcome, 'PERMISSION_DENIED');
+  assert.equal((await call('unmarked', ann)).body, 403);
+  assert.equal((await call('sender', ann)).status, 403);
+  assert.match((await call('byStatus', ann)).body.message, /condition on `no` is undefined/);
+
+  assert.equal((await call('byStatus', ann, { action: 'list' })).body, 'listed');
+  assert.equal((await call('balance', ann)).body.resultCode, 'SUCCESS');
+  assert.deepEqual((await call('relay', KEY, { to: 'paid', ...number })).body.outcome, number);
+  await cluster.cli('fn', 'config', 'page', '--set', 'OPENID_OPTIONAL=true');
+  assert.deepEqual((await call('member', visitor)).body.userInfo, {});
+  assert.deepEqual((await call('page', ann, { userInfo: 1 })).body.userInfo, { value: 1, appId: APPID, openId: 'o-ann' });
+});
+
+test('a list recognizes an HTTP function and an exchanged token, and closes an HTTP function', async () => {
+  write('functions/server/index.js', `const own = {};
+    ${UNMARKED.replace('exports', 'own').replace('  const body', `const exchange = new URL('/auth/v1/token/clientCredential?env=prod', JSON.parse(TCB_CONTEXT_CNFG).URL);
+      headers.authorization = 'Bearer ' + (await (await fetch(exchange, { method: 'POST', headers })).json()).access_token;
+      const body`)};
+    require('http').createServer(async (request, response) => response.end(String(await own.main()))).listen(9000)`);
+  const { stderr } = await declare({ ...LISTS, paid: [...LISTS.paid, 'server', 'unmarked'] }, {}, '--only', 'paid', '--only', 'server');
+  assert.match(stderr, /`callers` of `paid` widen to admit server, unmarked/);
+  assert.deepEqual([(await call('unmarked', ann)).body, (await post('/http/prod/server/open')).body], [200, 200]);
+  await cluster.cli('policy', 'set', 'callers.paid=@wechat', 'callers.server=@none');
+  assert.equal((await post('/v1/cloudrun/server/?env=prod', KEY)).body, 403);
+  for (const route of ['/http/prod/server/open', '/v1/cloudrun/server/', '/v1/functions/server']) assert.equal((await post(route, ann)).status, 403, route);
+});
+
+test('at 0.6, a user who supplies `functionName` closes nothing, and an earlier order gets its notice', async () => {
+  const order = { body: 'tea', outTradeNo: 'no-coupon', totalFee: 990, spbillCreateIp: '127.0.0.1', envId: 'prod', functionName: 'coupon' };
+  assert.match((await call('checkout', ann, { order })).body.message, /"coupon": \{"callers": \["@wechat"\]\}/);
+  assert.equal((await call('coupon', ann)).body, 2);
+
+  await cluster.cli('policy', 'unset', 'callers.settle');
+  await cluster.cli('policy', 'set', 'callers.handing=@none');
+  await wechat.pay.send(wechat.pay.requestPayment(payments.handing));
+  await retry(async () => assert.deepEqual((await doctor()).named('callers_missing'), ['settle']));
+  assert.match((await doctor()).notes, /no `callers` keep users out: bySource, byStatus, checkout, settle, support;/);
+});
+
+test('a list outlasts a rollback, a deploy without it, a lower value and a restore', async () => {
+  for (const name of ['paid', 'receiver']) assert.match((await cluster.attempt(['policy', 'unset', `callers.${name}`])).stderr, /cannot lose its `callers`/);
+  assert.match((await declare({}, { compatibility: '0.5' })).stderr, /`paid` declares no `callers`, and keeps its list @wechat/);
+  assert.equal((await call('page', ann, NOTICE)).status, 200);
+  await cluster.cli('fn', 'rollback', 'server');
+  await cluster.cli('backup', 'restore', ...REPOSITORY, '--yes');
+  const listed = JSON.parse(await cluster.cli('fn', 'list', '-o', 'json'));
+  assert.deepEqual(['paid', 'server', 'page'].map((name) => listed.find((row) => row.function === name).callers), ['@wechat', '@none', null]);
+  assert.equal((await post('/http/prod/server/open')).status, 403);
 });

@@ -12,6 +12,7 @@ use yunbase_client::proto::doctor_client::DoctorClient;
 use yunbase_client::proto::{DiagnoseRequest, Finding, ListEnvironmentsRequest};
 
 use crate::connection::Connection;
+use crate::declarations;
 use crate::environment::Environment;
 use crate::exit::Exit;
 use crate::failure::{CliError, conclude};
@@ -128,11 +129,18 @@ async fn print_notes(management: &mut Management, target: &Target, language: Lan
         }
     }
     for environment in environments {
-        if let Some(note) = sharing::note(management, &environment).await {
-            print_about(&environment.env, &note, language);
-        }
-        if let Some(note) = sharing::closed_note(&environment).await {
-            print_about(&environment.env, &note, language);
+        let env = &environment.env;
+        let policy = management.policy(env).await.unwrap_or_default();
+        let functions = sharing::list(&environment).await.unwrap_or_default();
+        let notes = [
+            sharing::note(&policy, &functions, env),
+            sharing::closed_note(&functions),
+            declarations::receivers_note(&functions),
+            // An environment without functions will get the value of the project that is deployed to it.
+            declarations::newest_note(&policy, env).filter(|_| !functions.is_empty()),
+        ];
+        for note in notes.iter().flatten() {
+            print_about(env, note, language);
         }
         if let Ok(client) = environment.builder().connect_lazily()
             && let Some(note) = hidden_documents::note(&client, &[]).await

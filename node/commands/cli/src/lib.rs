@@ -11,6 +11,7 @@ pub mod cluster;
 pub mod connect;
 mod connection;
 pub mod db;
+pub mod declarations;
 pub mod dev_layout;
 pub mod dispatch;
 pub mod doctor;

@@ -2,15 +2,17 @@
 
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
-use yunbase_base::policy::INVOKE_PREFIX;
+use yunbase_base::policy::names::{COMPATIBILITY, OUTSIDE_CALLS, TRIGGERS};
+use yunbase_base::policy::{INVOKE_PREFIX, callers};
 use yunbase_client::proto::policies_client::PoliciesClient;
 use yunbase_client::proto::{GetPolicyRequest, Policy, PolicyOverride, UpdatePolicyRequest};
 
+use crate::declarations::{compatibility, newest_note, setting, warn_of_widened_lists};
 use crate::environment::{Environment, EnvironmentArgs};
 use crate::exit::Exit;
 use crate::failure::{CliError, conclude};
 use crate::management::Management;
-use crate::output::{ChangeArgs, OutputArgs, Printed, print_note};
+use crate::output::{ChangeArgs, OutputArgs, Printed, print_note, print_warning};
 
 /// Manage the sign-in methods, invoke rules and quotas of an environment.
 #[derive(Debug, Args)]
@@ -38,7 +40,8 @@ enum Verb {
     /// Override settings
     #[command(after_help = "Examples:
   yunbase policy set sign_in.anonymous=true user.bytes_per_day=50MiB
-  yunbase policy set invoke.report=\"auth.openid in ['o1', 'o2']\" invoke.pay_callback=false")]
+  yunbase policy set invoke.report=\"auth.openid in ['o1', 'o2']\"
+  yunbase policy set compatibility=0.6 callers.pay_callback=@wechat")]
     Set {
         /// Settings and their values
         #[arg(required = true, value_name = "NAME=VALUE", value_parser = parse_override)]
@@ -46,7 +49,7 @@ enum Verb {
         #[command(flatten)]
         change: ChangeArgs,
     },
-    /// Return settings to the values of the preset
+    /// Return settings to their defaults
     Unset {
         /// Setting names
         #[arg(required = true, value_name = "NAME")]
@@ -82,7 +85,11 @@ impl PolicyCommand {
             Verb::Show => {
                 let names: Vec<_> = before.settings.iter().map(|one| one.name.clone()).collect();
                 note_unknown_functions(&environment, &names).await;
-                return self.output.printed(Printed::Rows(rows(&before)));
+                self.output.printed(Printed::Rows(rows(&before)))?;
+                if let Some(note) = newest_note(&before, &environment.env) {
+                    print_note(note.localized());
+                }
+                return Ok(());
             }
             Verb::Preset { name, change } => {
                 request.preset = name;
@@ -108,6 +115,20 @@ impl PolicyCommand {
         }
         let names: Vec<_> = request.set.into_iter().map(|one| one.name).collect();
         note_unknown_functions(&environment, &names).await;
+        warn_of_widened_lists(&before, &after);
+        let is = |name, value| setting(&after, name).is_some_and(|one| one.value == value);
+        if names
+            .iter()
+            .chain(&request.unset)
+            .any(|name| name == TRIGGERS)
+            && is(TRIGGERS, "true")
+            && is(OUTSIDE_CALLS, "false")
+        {
+            print_warning(format_args!(
+                "`{OUTSIDE_CALLS}` is off, so payments, refunds and other outside calls fail; if this environment serves customers, run `yunbase policy set {OUTSIDE_CALLS}=true --env {}`",
+                environment.env
+            ));
+        }
         let changed = differences(&before, &after);
         let opens = |name: &str, to: Option<&str>| {
             (name.starts_with("sign_") || name.starts_with("invoke_")) && to != Some("false")
@@ -128,9 +149,13 @@ impl PolicyCommand {
 
 /// A rule may precede its function's first deploy, so an unknown name is not an error.
 async fn note_unknown_functions(environment: &Environment, settings: &[String]) {
-    let names: Vec<&str> = settings
+    let names: Vec<(&str, &str)> = settings
         .iter()
-        .filter_map(|setting| setting.strip_prefix(INVOKE_PREFIX))
+        .flat_map(|setting| {
+            [INVOKE_PREFIX, callers::PREFIX]
+                .map(|prefix| Some((prefix, setting.strip_prefix(prefix)?)))
+        })
+        .flatten()
         .collect();
     if names.is_empty() {
         return;
@@ -148,19 +173,26 @@ async fn note_unknown_functions(environment: &Environment, settings: &[String]) 
         Err(error) => return print_note(format_args!("cannot check function names: {error}")),
     };
     let services = crate::upstreams::service_names(environment).await;
-    for name in names {
-        if functions.iter().all(|function| function.name != name) && !services.contains(name) {
+    for (prefix, name) in names {
+        let is_service = prefix == INVOKE_PREFIX && services.contains(name);
+        if functions.iter().all(|function| function.name != name) && !is_service {
             print_note(format_args!(
-                "`{INVOKE_PREFIX}{name}` has no effect: function `{name}` does not exist; see `yunbase fn list`"
+                "`{prefix}{name}` has no effect: function `{name}` does not exist; see `yunbase fn list`"
             ));
         }
     }
 }
 
 fn rows(policy: &Policy) -> Vec<Value> {
+    let compatibility = compatibility(policy).unwrap_or_default();
     let rows = policy.settings.iter().map(|setting| {
         let source = if setting.overridden {
             "override"
+        } else if compatibility
+            .defaults()
+            .any(|(name, _)| name == setting.name)
+        {
+            COMPATIBILITY
         } else {
             &policy.preset
         };

@@ -14,6 +14,7 @@
 //! | `cloudbaserc`, `placeholders` | the vendor's configuration file, and `{{env.NAME}}` in it |
 //! | `dotenv` | reads `.env` files |
 //! | `project_file`, `schema` | read `yunbase.json`; plan and apply it |
+//! | `policy` | plans and applies the policy and the functions' `callers` |
 //! | `function_entries` | check and apply the member `functions` of `yunbase.json` |
 //! | `lenient_json` | reads the project's JSON files |
 //! | `zipped` | functions supplied as zip files |
@@ -48,6 +49,7 @@ mod package_cache;
 mod placeholders;
 mod plan;
 mod platform;
+mod policy;
 mod project;
 mod project_file;
 mod rollout;

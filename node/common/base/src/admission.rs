@@ -6,6 +6,8 @@ use yunbase_load::{Late, Share, Work};
 use crate::call::{Failure, overloaded};
 use crate::functions::call::FunctionCall;
 use crate::functions::results::KeyKind;
+use crate::policy::Policy;
+use crate::system_store::Scope;
 
 /// Applies invoke rules and quotas. `yunbase-policy` implements it.
 pub trait Admission: Send + Sync + 'static {
@@ -15,6 +17,16 @@ pub trait Admission: Send + Sync + 'static {
         call: &'a FunctionCall,
         has_triggers: bool,
     ) -> BoxFuture<'a, Result<(), Failure>>;
+
+    /// Applies the invoke rule again to a call that is still open, and counts nothing.
+    #[doc(hidden)]
+    fn readmit_call<'a>(
+        &'a self,
+        _call: &'a FunctionCall,
+        _has_triggers: bool,
+    ) -> BoxFuture<'a, Result<(), Failure>> {
+        Box::pin(std::future::ready(Ok(())))
+    }
 
     /// Admits the first use of an explicit idempotency key, unless the quotas have no room for another result.
     fn admit_key<'a>(&'a self, call: &'a FunctionCall) -> BoxFuture<'a, Result<(), Failure>>;
@@ -46,6 +58,15 @@ pub trait ModelAdmission: Admission {
     /// Checks the syntax of a rule, and explains what is wrong with it.
     fn check_rule(&self, rule: &str) -> Result<(), String>;
 
+    /// Refuses a user whom `rule` does not allow to call the provider that `call` names, and counts nothing.
+    fn check_user<'a>(
+        &'a self,
+        _call: &'a FunctionCall,
+        _rule: &'a str,
+    ) -> BoxFuture<'a, Result<(), Failure>> {
+        Box::pin(std::future::ready(Ok(())))
+    }
+
     /// Admits a request to the provider that `call` names while any tokens are left, and reserves `tokens` for it.
     fn admit_tokens<'a>(
         &'a self,
@@ -53,6 +74,17 @@ pub trait ModelAdmission: Admission {
         rule: &'a str,
         tokens: u64,
     ) -> BoxFuture<'a, Result<TokenMeter, Failure>>;
+}
+
+/// Compares a change of policy with the deployed functions. `yunbase-faas` implements it.
+pub trait Declarations: Send + Sync + 'static {
+    /// Refuses a change after which a receiver of WeChat's events would have neither a guard nor a list of callers.
+    fn check_change<'a>(
+        &'a self,
+        scope: &'a Scope,
+        before: &'a Policy,
+        after: &'a Policy,
+    ) -> BoxFuture<'a, Result<(), Failure>>;
 }
 
 /// Replaces a reservation with the tokens that were used.

@@ -56,7 +56,7 @@ impl EndUser {
 }
 
 /// How an end user signed in.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum LoginType {
     /// Without any proof of identity.
     Anonymous,

@@ -1,11 +1,17 @@
 //! The policy of an environment: who may sign in, who may call functions, and the quotas.
 //!
-//! A policy is a preset and the settings that override it. Settings are text, as in the API and on the command line. They are
-//! stored in group 0, so every node reads them from its cluster map. `yunbase-policy` enforces them.
+//! A setting has the value of its override, else the default of the policy's [`Compatibility`], else that of its preset. Settings
+//! are text, as in the API and on the command line. They are stored in group 0, so every node reads them from its cluster map.
+//! `yunbase-policy` enforces them.
+
+pub mod callers;
 
 use std::collections::BTreeMap;
+use std::ops::Bound;
 
 use serde::{Deserialize, Serialize};
+
+use self::callers::Callers;
 
 /// Policies, in environment `_cluster`: [`PolicyRecord`].
 pub const POLICIES: &str = "policies";
@@ -25,6 +31,9 @@ pub const NO_URL: &str = "none";
 pub const IMPLYING_LEVEL: u32 = 3;
 /// Switches that are off in both presets, but on by default at [`IMPLYING_LEVEL`].
 const IMPLIED_SWITCHES: [&str; 2] = [names::PREFIX_REDIRECTS, names::INFER_CSV_TYPES];
+
+/// The feature level from which every node applies `compatibility` and the lists of [`callers`].
+pub const DECLARATIONS_LEVEL: u32 = 5;
 
 /// Most overrides of one environment. Every node holds all policies in memory.
 const OVERRIDES_MAX: usize = 512;
@@ -59,6 +68,54 @@ impl Preset {
     }
 }
 
+/// The release whose behaviour a project has chosen. A change that could stop a legitimate program applies only from a new value on.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Compatibility {
+    /// Only the preset and the overrides apply.
+    #[default]
+    Unset,
+    /// The switches that release 0.5.0 gave to new projects.
+    V0_5,
+    /// Declarations decide who may call a function and which of its queries run, and its source text does not.
+    V0_6,
+}
+
+/// Each default, with the first value that supplies it, in ascending order.
+const COMPATIBILITY_DEFAULTS: &[(Compatibility, &str, &str)] = &[
+    (Compatibility::V0_5, names::SHARED_WORKERS, "true"),
+    (Compatibility::V0_5, names::AUTO_INDEXES, "true"),
+    (Compatibility::V0_5, names::PREFIX_REDIRECTS, "true"),
+    (Compatibility::V0_5, names::STRICT_CALLBACKS, "true"),
+    (Compatibility::V0_5, names::HOLD_CONNECTIONS, "true"),
+    (Compatibility::V0_5, names::ENV_RESULT_BYTES, "4294967296"),
+];
+
+impl Compatibility {
+    /// What new projects get.
+    pub const NEWEST: Self = Self::V0_6;
+    const ALL: [Self; 3] = [Self::Unset, Self::V0_5, Self::V0_6];
+
+    /// The value of the setting.
+    pub const fn as_str(self) -> &'static str {
+        match self {
+            Self::Unset => "none",
+            Self::V0_5 => "0.5",
+            Self::V0_6 => "0.6",
+        }
+    }
+
+    /// The inverse of [`Self::as_str`].
+    pub fn parse(value: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|one| one.as_str() == value)
+    }
+
+    /// The names and values of the defaults that it supplies.
+    pub fn defaults(self) -> impl DoubleEndedIterator<Item = (&'static str, &'static str)> {
+        let rows = COMPATIBILITY_DEFAULTS.iter();
+        rows.filter_map(move |&(since, name, value)| (since <= self).then_some((name, value)))
+    }
+}
+
 /// The form of a setting's value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Kind {
@@ -72,6 +129,10 @@ pub enum Kind {
     Count,
     /// A scheme, a host and perhaps a port, or [`NO_URL`].
     Url,
+    /// A [`Compatibility`].
+    Release,
+    /// A list of [`callers`].
+    Callers,
 }
 
 /// A setting that every environment has.
@@ -81,83 +142,72 @@ pub struct Setting {
     pub name: &'static str,
     /// The form of its value.
     pub kind: Kind,
+    open: &'static str,
     production: &'static str,
 }
 
 impl Setting {
     /// Its value under `preset`.
     pub fn value(&self, preset: Preset) -> &'static str {
-        match (preset, self.kind) {
-            (Preset::Production, _) | (_, Kind::Url) => self.production,
-            // An upgrade must not turn an AppSecret into a key.
-            (Preset::Open, _) if self.name == names::APPSECRET => self.production,
-            // Nor must it begin to keep personal data.
-            (Preset::Open, _) if self.name == names::TRACE_PAYLOADS => self.production,
-            // Nor must it put functions into one process.
-            (Preset::Open, _) if self.name == names::SHARED_WORKERS => self.production,
-            // Nor must it stall a function that writes to a message broker.
-            (Preset::Open, _) if self.name == names::HOLD_CONNECTIONS => self.production,
-            // Nor must it refuse calls between functions.
-            (Preset::Open, _) if self.name == names::STRICT_CALLBACKS => self.production,
-            // Nor must it use the disk for indexes that nobody asked for.
-            (Preset::Open, _) if self.name == names::AUTO_INDEXES => self.production,
-            (Preset::Open, _) if IMPLIED_SWITCHES.contains(&self.name) => self.production,
-            (Preset::Open, Kind::Switch | Kind::Rule) => "true",
-            (Preset::Open, Kind::Bytes | Kind::Count) => UNLIMITED,
+        match preset {
+            Preset::Open => self.open,
+            Preset::Production => self.production,
         }
     }
 }
 
 macro_rules! settings {
-    ($($constant:ident = $name:expr, $kind:ident, $production:expr;)*) => {
+    ($($constant:ident = $name:expr, $kind:ident, $open:expr, $production:expr;)*) => {
         /// The names of the settings.
         pub mod names {
             $(#[allow(missing_docs, reason = "docs/policies.md describes each")] pub const $constant: &str = $name;)*
         }
 
-        /// All settings but the invoke rules of single functions.
-        pub const SETTINGS: &[Setting] = &[$(Setting { name: names::$constant, kind: Kind::$kind, production: $production },)*];
+        /// All settings but those of single functions.
+        pub const SETTINGS: &[Setting] = &[$(Setting { name: names::$constant, kind: Kind::$kind, open: $open, production: $production },)*];
     };
 }
 
+// The last two columns are the values under `open` and `production`. Both must keep the behaviour of the release before a setting.
 // The production quotas are far above what a person does in an app, and far below what fills a disk in a day.
 settings! {
-    ANONYMOUS = "sign_in.anonymous", Switch, "false";
-    PASSWORD = "sign_in.password", Switch, "true";
-    CUSTOM = "sign_in.custom", Switch, "true";
-    WECHAT = "sign_in.wechat", Switch, "true";
-    CODE = "sign_in.code", Switch, "true";
-    SIGN_UP = "sign_up", Switch, "false";
-    CODE_SIGN_UP = "sign_up_by_code", Switch, "false";
-    ANONYMOUS_IDLE_DAYS = "anonymous_idle_days", Count, UNLIMITED;
-    APPSECRET = "appsecret_access", Switch, "false";
-    UNSIGNED_URLS = "unsigned_file_urls", Switch, "false";
-    FILES_URL = "files_url", Url, NO_URL;
-    TRIGGERS = "triggers", Switch, "true";
-    OUTSIDE_CALLS = "outside_calls", Switch, "true";
-    TRACES = "traces", Switch, "true";
-    TRACE_PAYLOADS = "trace_payloads", Switch, "false";
-    SHARED_WORKERS = "shared_workers", Switch, "false";
-    HOLD_CONNECTIONS = "hold_connections", Switch, "false";
-    AUTO_INDEXES = "auto_indexes", Switch, "false";
-    PREFIX_REDIRECTS = "prefix_redirects", Switch, "false";
-    INFER_CSV_TYPES = "infer_csv_types", Switch, "false";
-    STRICT_CALLBACKS = "strict_callbacks", Switch, "false";
-    DEFAULT_RULE = super::INVOKE_DEFAULT, Rule, "auth.loginType != 'ANONYMOUS'";
-    TRIGGERED_RULE = super::INVOKE_TRIGGERED, Rule, "false";
-    USER_FILE_BYTES = "user.file_bytes", Bytes, "104857600";
-    USER_BYTES = "user.bytes_per_day", Bytes, "524288000";
-    USER_DOCUMENTS = "user.documents_per_day", Count, "10000";
-    USER_REQUESTS = "user.requests_per_minute", Count, "3000";
-    USER_CALLS = "user.calls_per_day", Count, "20000";
-    USER_TOKENS = "user.ai_tokens_per_day", Count, "200000";
-    ENV_FILE_BYTES = "env.file_bytes", Bytes, UNLIMITED;
-    ENV_BYTES = "env.stored_bytes", Bytes, UNLIMITED;
-    ENV_RESULT_BYTES = "env.result_bytes", Bytes, UNLIMITED;
-    ENV_DOCUMENTS = "env.documents", Count, UNLIMITED;
-    ENV_REQUESTS = "env.requests_per_minute", Count, UNLIMITED;
-    ENV_CALLS = "env.calls_per_day", Count, UNLIMITED;
-    ENV_TOKENS = "env.ai_tokens_per_day", Count, UNLIMITED;
+    ANONYMOUS = "sign_in.anonymous", Switch, "true", "false";
+    PASSWORD = "sign_in.password", Switch, "true", "true";
+    CUSTOM = "sign_in.custom", Switch, "true", "true";
+    WECHAT = "sign_in.wechat", Switch, "true", "true";
+    CODE = "sign_in.code", Switch, "true", "true";
+    SIGN_UP = "sign_up", Switch, "true", "false";
+    CODE_SIGN_UP = "sign_up_by_code", Switch, "true", "false";
+    ANONYMOUS_IDLE_DAYS = "anonymous_idle_days", Count, UNLIMITED, UNLIMITED;
+    APPSECRET = "appsecret_access", Switch, "false", "false";
+    UNSIGNED_URLS = "unsigned_file_urls", Switch, "true", "false";
+    FILES_URL = "files_url", Url, NO_URL, NO_URL;
+    TRIGGERS = "triggers", Switch, "true", "true";
+    OUTSIDE_CALLS = "outside_calls", Switch, "true", "true";
+    TRACES = "traces", Switch, "true", "true";
+    TRACE_PAYLOADS = "trace_payloads", Switch, "false", "false";
+    SHARED_WORKERS = "shared_workers", Switch, "false", "false";
+    HOLD_CONNECTIONS = "hold_connections", Switch, "false", "false";
+    AUTO_INDEXES = "auto_indexes", Switch, "false", "false";
+    PREFIX_REDIRECTS = "prefix_redirects", Switch, "false", "false";
+    INFER_CSV_TYPES = "infer_csv_types", Switch, "false", "false";
+    STRICT_CALLBACKS = "strict_callbacks", Switch, "false", "false";
+    DEFAULT_RULE = super::INVOKE_DEFAULT, Rule, "true", "auth.loginType != 'ANONYMOUS'";
+    TRIGGERED_RULE = super::INVOKE_TRIGGERED, Rule, "true", "false";
+    USER_FILE_BYTES = "user.file_bytes", Bytes, UNLIMITED, "104857600";
+    USER_BYTES = "user.bytes_per_day", Bytes, UNLIMITED, "524288000";
+    USER_DOCUMENTS = "user.documents_per_day", Count, UNLIMITED, "10000";
+    USER_REQUESTS = "user.requests_per_minute", Count, UNLIMITED, "3000";
+    USER_CALLS = "user.calls_per_day", Count, UNLIMITED, "20000";
+    USER_TOKENS = "user.ai_tokens_per_day", Count, UNLIMITED, "200000";
+    ENV_FILE_BYTES = "env.file_bytes", Bytes, UNLIMITED, UNLIMITED;
+    ENV_BYTES = "env.stored_bytes", Bytes, UNLIMITED, UNLIMITED;
+    ENV_RESULT_BYTES = "env.result_bytes", Bytes, UNLIMITED, UNLIMITED;
+    ENV_DOCUMENTS = "env.documents", Count, UNLIMITED, UNLIMITED;
+    ENV_REQUESTS = "env.requests_per_minute", Count, UNLIMITED, UNLIMITED;
+    ENV_CALLS = "env.calls_per_day", Count, UNLIMITED, UNLIMITED;
+    ENV_TOKENS = "env.ai_tokens_per_day", Count, UNLIMITED, UNLIMITED;
+    COMPATIBILITY = "compatibility", Release, "none", "none";
 }
 
 /// The policy of one environment, as it is stored.
@@ -208,8 +258,82 @@ impl Policy {
     pub fn value(&self, name: &str) -> &str {
         match self.overrides.get(name) {
             Some(value) => value,
+            None => self.default_value(name),
+        }
+    }
+
+    /// The value that a setting has without an override.
+    pub fn default_value(&self, name: &str) -> &'static str {
+        let mut rows = COMPATIBILITY_DEFAULTS.iter();
+        match rows.rfind(|(since, one, _)| *one == name && *since <= self.compatibility()) {
+            Some((_, _, value)) => value,
             None => setting(name).map_or("", |setting| setting.value(self.preset)),
         }
+    }
+
+    /// The release whose behaviour applies.
+    pub fn compatibility(&self) -> Compatibility {
+        let value = self.overrides.get(names::COMPATIBILITY);
+        value.map_or(Compatibility::Unset, |value| {
+            Compatibility::parse(value).unwrap_or(Compatibility::NEWEST)
+        })
+    }
+
+    /// The list that `function` has declared.
+    pub fn callers(&self, function: &str) -> Option<Callers<'_>> {
+        self.lists()
+            .find(|(name, _)| *name == function)
+            .map(|(_, list)| list)
+    }
+
+    /// Each function that has declared its callers, with its list.
+    pub fn lists(&self) -> impl Iterator<Item = (&str, Callers<'_>)> {
+        let from = (Bound::Included(callers::PREFIX), Bound::Unbounded);
+        let settings = self.overrides.range::<str, _>(from);
+        settings
+            .map_while(|(name, list)| Some((name.strip_prefix(callers::PREFIX)?, Callers(list))))
+    }
+
+    /// Takes over the lists of `present`, as a restored policy does. Other functions keep the lists that they had.
+    #[must_use]
+    pub fn with_lists_of(mut self, present: &Self) -> Self {
+        let lists = present.lists();
+        (self.overrides)
+            .extend(lists.map(|(function, list)| (callers::setting(function), list.0.to_owned())));
+        self
+    }
+
+    /// Refuses to make `function` the receiver of payment notices or pushed messages, unless it has declared that.
+    pub fn check_receiver(&self, function: &str) -> Result<(), String> {
+        let list = self.callers(function);
+        let is_undeclared_allowed = self.compatibility() < Compatibility::V0_6;
+        if list.map_or(is_undeclared_allowed, |list| list.admits(callers::WECHAT)) {
+            return Ok(());
+        }
+        let entries = list.into_iter().flat_map(Callers::entries);
+        let line = callers::declaration(function, entries.chain([callers::WECHAT]));
+        Err(format!(
+            "function `{function}` does not list WeChat as a caller; put {line} into `functions` of yunbase.json, with {:?} if pages call it too, and deploy",
+            callers::USERS
+        ))
+    }
+
+    /// The form in which every node at the feature level `level` applies the policy. Fails if one would ignore a part of it.
+    pub fn for_nodes_at(mut self, level: u32) -> Result<Self, String> {
+        if level >= DECLARATIONS_LEVEL {
+            return Ok(self);
+        }
+        if self.compatibility() >= Compatibility::V0_6 || self.lists().next().is_some() {
+            return Err(format!(
+                "`callers` and `compatibility` 0.6 need feature level {DECLARATIONS_LEVEL}, but the cluster is at {level}; finalize the upgrade first"
+            ));
+        }
+        for (name, value) in self.compatibility().defaults().rev() {
+            self.overrides
+                .entry(name.to_owned())
+                .or_insert_with(|| value.to_owned());
+        }
+        Ok(self)
     }
 
     /// Whether a switch is on.
@@ -284,7 +408,7 @@ impl Policy {
         Ok(())
     }
 
-    /// Returns a setting to the value of the preset.
+    /// Returns a setting to its default.
     pub fn unset(&mut self, name: &str) -> Result<(), String> {
         kind_of(name)?;
         self.overrides.remove(name);
@@ -296,19 +420,25 @@ fn setting(name: &str) -> Option<&'static Setting> {
     SETTINGS.iter().find(|setting| setting.name == name)
 }
 
+fn is_function_name(name: &str) -> bool {
+    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-_".contains(&byte);
+    (1..=FUNCTION_NAME_BYTES_MAX).contains(&name.len()) && name.bytes().all(is_plain)
+}
+
 /// The form of the setting `name`; an error if there is no such setting.
 pub fn kind_of(name: &str) -> Result<Kind, String> {
-    let is_function = |name: &str| {
-        let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-_".contains(&byte);
-        (1..=FUNCTION_NAME_BYTES_MAX).contains(&name.len()) && name.bytes().all(is_plain)
-    };
-    if name.strip_prefix(INVOKE_PREFIX).is_some_and(is_function) {
-        return Ok(Kind::Rule);
+    for (prefix, kind) in [
+        (INVOKE_PREFIX, Kind::Rule),
+        (callers::PREFIX, Kind::Callers),
+    ] {
+        if name.strip_prefix(prefix).is_some_and(is_function_name) {
+            return Ok(kind);
+        }
     }
     setting(name).map(|setting| setting.kind).ok_or_else(|| {
         let names: Vec<&str> = SETTINGS.iter().map(|setting| setting.name).collect();
         let names = names.join(", ");
-        format!("unknown policy setting `{name}`; use {INVOKE_PREFIX}FUNCTION or one of {names}")
+        format!("unknown policy setting `{name}`; use {INVOKE_PREFIX}FUNCTION, {}FUNCTION or one of {names}", callers::PREFIX)
     })
 }
 
@@ -331,6 +461,12 @@ fn normalized(kind: Kind, value: &str) -> Result<String, String> {
         Kind::Bytes | Kind::Count if value == UNLIMITED => Ok(value.to_owned()),
         Kind::Bytes => bytes().ok_or(format!("a size such as 500MiB or 2GiB, or {UNLIMITED}")),
         Kind::Count => number(value, 0).ok_or(format!("a whole number, or {UNLIMITED}")),
+        Kind::Release if Compatibility::parse(value).is_some() => Ok(value.to_owned()),
+        Kind::Release => Err(format!(
+            "one of {}",
+            Compatibility::ALL.map(Compatibility::as_str).join(", ")
+        )),
+        Kind::Callers => callers::stored(value.split(',').map(str::trim)),
         Kind::Url if value == NO_URL => Ok(value.to_owned()),
         Kind::Url => origin(value).ok_or(format!(
             "a URL without a path, such as https://img.example.com, or {NO_URL}"
@@ -357,117 +493,4 @@ fn origin(url: &str) -> Option<String> {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::names::*;
-    use super::*;
-
-    #[test]
-    fn the_open_preset_allows_everything_and_overrides_outlast_a_change_of_preset() {
-        let mut policy = Policy::default();
-        for setting in SETTINGS {
-            let is_open = policy.allows(setting.name) || policy.value(setting.name) == UNLIMITED;
-            assert_eq!(
-                is_open,
-                ![
-                    APPSECRET,
-                    TRACE_PAYLOADS,
-                    SHARED_WORKERS,
-                    HOLD_CONNECTIONS,
-                    AUTO_INDEXES,
-                    STRICT_CALLBACKS,
-                    FILES_URL
-                ]
-                .contains(&setting.name)
-                    && !IMPLIED_SWITCHES.contains(&setting.name)
-            );
-            let production = setting.value(Preset::Production);
-            assert_eq!(normalized(setting.kind, production).unwrap(), production);
-        }
-        policy.set(SIGN_UP, "true").unwrap();
-        policy.preset = Preset::Production;
-        assert!(policy.allows(SIGN_UP) && !policy.allows(ANONYMOUS));
-        assert_eq!(Policy::from(policy.record("demo")), policy);
-        policy.unset(SIGN_UP).unwrap();
-        assert!(!policy.allows(SIGN_UP));
-    }
-
-    #[test]
-    fn only_level_3_implies_switches_and_an_override_wins() {
-        let mut policy = Policy::default();
-        policy.set(INFER_CSV_TYPES, "false").unwrap();
-        for (level, origin, is_on) in [
-            (None, "", false),
-            (None, "a", true),
-            (Some(2), "a", false),
-            (Some(3), "a", true),
-            (Some(4), "a", false),
-        ] {
-            let restored = Policy::from_backup(policy.record("demo"), level, origin);
-            assert_eq!(restored.allows_at(4, PREFIX_REDIRECTS), is_on, "{level:?}");
-            assert!(!restored.allows_at(3, INFER_CSV_TYPES));
-        }
-        assert!(!policy.allows_at(3, SHARED_WORKERS));
-    }
-
-    #[test]
-    fn values_are_checked_and_sizes_take_units() {
-        let mut policy = Policy::default();
-        policy.set(USER_BYTES, "2 GiB").unwrap();
-        assert_eq!(policy.limit(USER_BYTES), Some(2 << 30));
-        let before = policy.clone();
-        for (name, value) in [
-            (USER_BYTES, "2GB"),
-            (USER_BYTES, "-1"),
-            (USER_BYTES, "99999999999TiB"),
-            (USER_CALLS, "1MiB"),
-            (ANONYMOUS_IDLE_DAYS, "00"),
-            (SIGN_UP, "no"),
-            ("invoke.", "true"),
-            ("invoke.a", ""),
-            ("signup", "false"),
-        ] {
-            let error = policy.set(name, value).unwrap_err();
-            assert!(error.contains(&format!("`{name}`")), "{error}");
-        }
-        assert_eq!(policy, before);
-    }
-
-    #[test]
-    fn the_url_of_files_is_an_origin() {
-        let mut policy = Policy::default();
-        assert_eq!(policy.files_url(), None);
-        policy
-            .set(FILES_URL, "HTTPS://Img.example.com:8443/")
-            .unwrap();
-        for bad in [
-            "",
-            "img.example.com",
-            "ftp://a",
-            "https://",
-            "https://a/b",
-            "https://a?b",
-            "https://u@a",
-            "https://a..b",
-            "https://a:",
-            "https://a:0",
-            "https://a:65536",
-            "https://a b",
-        ] {
-            assert!(policy.set(FILES_URL, bad).is_err(), "{bad}");
-        }
-        assert_eq!(policy.files_url(), Some("https://img.example.com:8443"));
-        policy.set(FILES_URL, NO_URL).unwrap();
-        assert_eq!(policy.files_url(), None);
-    }
-
-    #[test]
-    fn the_most_specific_invoke_rule_applies() {
-        let mut policy = Policy::default();
-        policy.set(INVOKE_DEFAULT, "false").unwrap();
-        assert_eq!(policy.invoke_rule("a", true), (INVOKE_DEFAULT, "false"));
-        policy.preset = Preset::Production;
-        assert_eq!(policy.invoke_rule("a", true), (INVOKE_TRIGGERED, "false"));
-        policy.set("invoke.a", "true").unwrap();
-        assert_eq!(policy.invoke_rule("a", true), ("invoke.a", "true"));
-    }
-}
+mod tests;

@@ -26,7 +26,7 @@ pub use yunbase_proto::Span;
 use yunbase_proto::Trace;
 
 pub use self::peers::{SpansRequest, forget_on_peers, of_peers, refusals_of_peers, serve_peers};
-pub use self::refusals::CONNECT;
+pub use self::refusals::{CONDITION, CONNECT, USER_INFO};
 use self::ring::Rings;
 use self::scans::Waiters;
 

@@ -1,7 +1,10 @@
 //! The gRPC service `Policies`.
 
+use std::sync::Arc;
+
 use tonic::{Request, Response, Status};
 use yunbase_auth::grpc::Authenticator;
+use yunbase_base::admission::Declarations;
 use yunbase_base::audit::record::Act;
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::cluster::lifecycle::{FEATURE_LEVEL, FIRST_LEVEL, LevelRecord};
@@ -9,11 +12,11 @@ use yunbase_base::cluster::store::ClusterStore;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::policy::names::{ANONYMOUS_IDLE_DAYS, FILES_URL, OUTSIDE_CALLS};
 use yunbase_base::policy::{
-    INVOKE_PREFIX, Kind, POLICIES, Policy, PolicyRecord, Preset, SETTINGS, kind_of,
+    INVOKE_PREFIX, Kind, POLICIES, Policy, PolicyRecord, Preset, SETTINGS, callers, kind_of,
 };
 use yunbase_base::roles::Action;
 use yunbase_base::state;
-use yunbase_base::system_store::Changes;
+use yunbase_base::system_store::{Changes, Scope};
 use yunbase_protocol::proto::policies_server::{Policies, PoliciesServer};
 use yunbase_protocol::proto::{self, GetPolicyRequest, PolicySetting, UpdatePolicyRequest};
 
@@ -28,14 +31,20 @@ const ATTEMPTS_MAX: usize = 4;
 pub struct PolicyService {
     store: ClusterStore,
     authenticator: Authenticator,
+    declarations: Arc<dyn Declarations>,
 }
 
 impl PolicyService {
     /// A service over the cluster's documents.
-    pub fn new(store: ClusterStore, authenticator: Authenticator) -> Self {
+    pub fn new(
+        store: ClusterStore,
+        authenticator: Authenticator,
+        declarations: Arc<dyn Declarations>,
+    ) -> Self {
         Self {
             store,
             authenticator,
+            declarations,
         }
     }
 
@@ -54,6 +63,7 @@ impl PolicyService {
     /// Returns the new policy, and whether it was stored.
     async fn update(
         &self,
+        scope: &Scope,
         request: &UpdatePolicyRequest,
         level: u32,
     ) -> Result<(Policy, bool), Failure> {
@@ -67,8 +77,12 @@ impl PolicyService {
             }
             let before: Policy = kept.map(|kept| kept.record).unwrap_or_default().into();
             let after = changed(before.clone(), request)
+                .and_then(|policy| policy.for_nodes_at(level))
                 .map_err(|message| Failure::new(ErrorCode::InvalidParam, message, Retry::Never))?
                 .at_level(level);
+            self.declarations
+                .check_change(scope, &before, &after)
+                .await?;
             if request.dry_run || after == before.at_level(level) {
                 return Ok((after, false));
             }
@@ -118,6 +132,8 @@ fn described(policy: &Policy) -> proto::Policy {
             Kind::Bytes => "bytes",
             Kind::Count => "count",
             Kind::Url => "url",
+            Kind::Release => "release",
+            Kind::Callers => "callers",
         }
         .to_owned(),
         value: policy.value(name).to_owned(),
@@ -125,13 +141,17 @@ fn described(policy: &Policy) -> proto::Policy {
         overridden: policy.overrides().contains_key(name),
     };
     let fixed = SETTINGS.iter();
-    let fixed = fixed.map(|one| describe(one.name, one.kind, one.value(policy.preset)));
+    let fixed = fixed.map(|one| describe(one.name, one.kind, policy.default_value(one.name)));
     let functions = policy.overrides().keys();
     let functions = functions.filter(|name| name.starts_with(INVOKE_PREFIX));
     let functions = functions.map(|name| describe(name, Kind::Rule, ""));
+    let lists = policy
+        .lists()
+        .map(|(function, _)| callers::setting(function));
+    let lists = lists.map(|name| describe(&name, Kind::Callers, ""));
     proto::Policy {
         preset: policy.preset.as_str().to_owned(),
-        settings: fixed.chain(functions).collect(),
+        settings: fixed.chain(lists).chain(functions).collect(),
     }
 }
 
@@ -174,7 +194,7 @@ impl Policies for PolicyService {
                 state::FEATURE_LEVEL
             )));
         }
-        let updated = self.update(request.get_ref(), level).await;
+        let updated = self.update(&call.scope, request.get_ref(), level).await;
         let is_audited = match &updated {
             Ok((_, is_stored)) => *is_stored,
             Err(_) => !request.get_ref().dry_run,

@@ -30,6 +30,8 @@ pub use self::exchange::{Upstream, check_path};
 pub struct Forwarded {
     /// Who calls, and the name of what is called. It has no event.
     pub call: FunctionCall,
+    /// The function that makes the call.
+    pub sender: Option<String>,
     /// Its URI is the path and query that the server is to see, and its identity headers are true.
     pub request: Request<Body>,
     /// Its place among the open streams of the node.
@@ -73,6 +75,12 @@ pub trait HttpFunctions: Send + Sync + 'static {
     ) -> BoxFuture<'a, Result<HeaderMap, Failure>> {
         let headers = self.identity_headers(call);
         Box::pin(async { Ok(headers.await) })
+    }
+
+    /// Fails with `PERMISSION_DENIED` if the function no longer admits the user, visitor or stranger who made `call` directly.
+    #[doc(hidden)]
+    fn readmit<'a>(&'a self, _call: &'a FunctionCall) -> BoxFuture<'a, Result<(), Failure>> {
+        Box::pin(std::future::ready(Ok(())))
     }
 
     /// Applies the invoke rule and quotas, starts the function's server if none runs, and returns its response as it begins.

@@ -28,8 +28,8 @@ use crate::write::Failure;
 /// collections are retained, definitions are written to the change log, collections have an index on `_openid`, text
 /// indexes exist, and writes use the corrected query semantics. From level 2, new text indexes separate letters from
 /// digits, and writes sort place names by their own readings. From level 4, automatic indexes exist.
-/// Levels 2 to 4 also enable formats outside the database.
-pub const LEVEL: u32 = 4;
+/// Levels 2 to 5 also enable formats outside the database.
+pub const LEVEL: u32 = 5;
 
 /// An insert into this collection carries a [`Management`], because the public [`Op`] cannot gain a variant.
 pub(crate) const COMMANDS: &str = "_sys.$commands";

@@ -2,6 +2,7 @@
 
 use tonic::{Request, Response, Status};
 use yunbase_auth::grpc::Authenticator;
+use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::roles::Action;
 use yunbase_faas::{Alone, Handler, NodeFunctions};
 use yunbase_proto::workers_server::{Workers, WorkersServer};
@@ -11,6 +12,8 @@ use yunbase_proto::{FunctionSharing, ListSharingRequest, ListSharingResponse};
 pub struct WorkersService {
     /// The functions of this node.
     pub functions: NodeFunctions,
+    /// The policies of the environments.
+    pub map: SharedMap,
     /// Admits callers.
     pub authenticator: Authenticator,
 }
@@ -35,12 +38,17 @@ impl Workers for WorkersService {
         let only = Some(name.as_str()).filter(|name| !name.is_empty());
         let listed = self.functions.sharing(&call.scope, only).await;
         let listed = listed.map_err(|failure| call.status(failure))?;
+        let receivers = self.functions.notice_receivers(&call.scope).await;
+        let receivers = receivers.map_err(|failure| call.status(failure))?;
+        let policy = self.map.policy(&call.scope.env).unwrap_or_default();
         let mut functions = Vec::new();
         for (name, alone) in listed {
             let closed_as = Box::pin(self.functions.closed_as(&call.scope, &name)).await;
             let closed_as = closed_as.map_err(|failure| call.status(failure))?;
             let (reason, detail) = alone.map(Alone::described).unwrap_or_default();
             functions.push(FunctionSharing {
+                callers: policy.callers(&name).map_or("", |list| list.0).to_owned(),
+                gets_notices: receivers.contains(&name),
                 name,
                 shared: reason.is_empty(),
                 reason: reason.to_owned(),

@@ -48,7 +48,7 @@ pub(super) async fn answer(
         ));
     };
     let keys = &door(state)?.keys;
-    // A function's token keeps its user. No token outlives the key that it was issued for.
+    // A function's token keeps its name and its user. No token outlives the key that it was issued for.
     let mut grant = keys.grant_of(id).unwrap_or_else(|| Grant {
         right: Right {
             env: identity.env.clone(),
@@ -63,7 +63,8 @@ pub(super) async fn answer(
         .right
         .until_ms
         .min(now_unix_ms.saturating_add(LIFE_MS));
-    let key = keys.issue_grant(&grant).ok_or_else(|| {
+    let key = keys.issue_to(keys.function_of(id).as_deref(), &grant, None);
+    let key = key.ok_or_else(|| {
         let message = "this node has not loaded the cluster configuration yet; retry later";
         Failure::new(ErrorCode::ResourceNotInitial, message, Retry::Safe)
     })?;

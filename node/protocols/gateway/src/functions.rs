@@ -200,6 +200,7 @@ impl Calling<'_> {
         let key = self.parts.headers.get(IDEMPOTENCY_KEY);
         let key = key.filter(|key| !key.is_empty());
         let limits = &self.state.limits;
+        let sender = self.verified.sender(state);
         let call = FunctionCall {
             qualifier: self.qualifier,
             event,
@@ -217,7 +218,7 @@ impl Calling<'_> {
             request_id: (call.request_id != request_id).then(|| request_id.to_owned()),
             parent_id: parent_id(state, &context.caller),
         };
-        Ok(door.calls.call_as(call, arrival).await?.result)
+        Ok(door.calls.call_from(sender, call, arrival).await?.result)
     }
 }
 

@@ -91,6 +91,8 @@ impl Server {
 pub(crate) struct Stream {
     pub(crate) server: Server,
     pub(crate) call: FunctionCall,
+    /// The function that makes the call.
+    pub(crate) sender: Option<String>,
     pub(crate) lease: Lease,
     /// The path and the query that the server is to see.
     pub(crate) target: String,
@@ -161,6 +163,7 @@ pub(crate) async fn admit(
             with_query(path.unwrap_or_else(|| "/".to_owned()), &pairs.join("&"))
         }
     };
+    let sender = verified.sender(state);
     let call = FunctionCall {
         qualifier: head::text(&parts.headers, "x-qualifier").map(str::to_owned),
         ..verified.into_call(state, Source::Call, address_of(parts))?
@@ -169,6 +172,7 @@ pub(crate) async fn admit(
         server,
         lease: server.lease(state, &call, holder),
         call,
+        sender,
         target,
         prefix: String::new(),
         has_own_authorization: !parts.headers.contains_key(CREDENTIALS)
@@ -274,6 +278,7 @@ impl Stream {
             })?;
             let forwarded = Forwarded {
                 call: self.call,
+                sender: self.sender,
                 request: Request::from_parts(parts, body),
                 slot,
             };

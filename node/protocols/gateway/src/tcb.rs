@@ -23,7 +23,7 @@ use yunbase_auth::operators::gate::Gate;
 use yunbase_base::call::{Caller, Failure, Retry};
 use yunbase_base::ejson::well_formed;
 use yunbase_base::error_code::ErrorCode;
-use yunbase_base::functions::call::{FunctionCall, Source};
+use yunbase_base::functions::call::{Arrival, FunctionCall, Source};
 use yunbase_net::head;
 use yunbase_proxy::headers;
 use yunbase_wechat::{Context, TOKEN_LIFE_S, Wechat, issuer_of};
@@ -145,12 +145,14 @@ impl Call<'_> {
         let (state, parts) = (self.state, self.parts);
         let verified = functions::verify_in(state, self.gate, self.context, function).await?;
         functions::check_event(event, state.limits.json_depth_max)?;
+        let sender = verified.sender(state);
         let call = FunctionCall {
             event: Bytes::copy_from_slice(event),
             deadline: functions::wait_longer(parts),
             ..verified.into_call(state, Source::Http, functions::address_of(parts))?
         };
-        let result = functions::door(state)?.calls.call(call).await?.result;
+        let calls = &functions::door(state)?.calls;
+        let result = calls.call_from(sender, call, Arrival::now()).await?.result;
         Ok(json!({ "resp_data": String::from_utf8_lossy(&result) }))
     }
 }

@@ -184,6 +184,7 @@ impl LocalCluster {
         }
         let present = Policy::from(present.map(|kept| kept.record).unwrap_or_default());
         if created_at_ms.is_none() {
+            policy = policy.with_lists_of(&present);
             match present.allows(OUTSIDE_CALLS) {
                 true => policy.unset(OUTSIDE_CALLS).map_err(invalid)?,
                 false => policy.set(OUTSIDE_CALLS, "false").map_err(invalid)?,
@@ -204,6 +205,8 @@ impl LocalCluster {
                 None => policy.unset(FILES_URL).map_err(invalid)?,
             }
         }
+        let level = self.map.lifecycle().level();
+        let policy = policy.for_nodes_at(level).map_err(invalid)?;
         changes.put(POLICIES, env, &policy.record(env))?;
         let was_purged = self.map.lifecycle().deleted.contains_key(env);
         // What it lacks was removed on purpose.

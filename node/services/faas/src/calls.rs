@@ -11,6 +11,7 @@ use std::sync::{Arc, OnceLock, Weak};
 use std::time::{Duration, Instant};
 
 use futures::future::BoxFuture;
+use moka::sync::Cache;
 use yunbase_base::admission::Admission;
 use yunbase_base::call::{Caller, Failure, Retry};
 use yunbase_base::clock::Clock;
@@ -30,17 +31,18 @@ use yunbase_net::connections::drain::{Drain, Phase};
 use self::masked::Code;
 pub(crate) use self::refusals::Refusals;
 use self::slow::SlowCall;
+use crate::access::{Initiator, Receivers};
 use crate::engine::Engine;
-use crate::fences::{Attempt, CallFence, Fences};
+use crate::fences::{CallFence, Fences};
 use crate::first_attempts::FirstAttempts;
-use crate::handlers;
 use crate::hosts::Hosts;
 use crate::identity::{Identities, key_ids};
 use crate::in_use::InUse;
+use crate::legacy;
 use crate::logs::{CallLog, OK};
 use crate::metrics::CallMetrics;
 use crate::packages::Packages;
-use crate::peer_client::{PeerClient, Ran};
+use crate::peer_client::{Context, PeerClient, Ran};
 use crate::record::LogRecord;
 use crate::registry::{Registry, Runnable, named_version, worker_prefix};
 use crate::runs::Runs;
@@ -79,8 +81,18 @@ pub(crate) struct Parts {
     pub(crate) others: Arc<PeerClient>,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) node: u64,
-    pub(crate) triggered: handlers::Recent,
+    /// Whether a function sends sign-in codes, by [`worker_prefix`].
+    pub(crate) code_senders: Cache<String, bool>,
+    pub(crate) receivers: Receivers,
+    pub(crate) legacy: legacy::Recent,
     pub(crate) admission: OnceLock<Arc<dyn Admission>>,
+}
+
+/// The functions at both ends of a call.
+pub(crate) struct Resolved {
+    pub(crate) runnable: Arc<Runnable>,
+    /// The function that makes the call, as its key states.
+    pub(crate) sender: Option<String>,
 }
 
 impl Calls {
@@ -92,8 +104,13 @@ impl Calls {
         &self.0
     }
 
-    /// Finds the version that `call` runs, and applies the limit on depth, the invoke rule, the quotas and the check for forged events.
-    async fn admit(&self, scope: &Scope, call: &FunctionCall) -> Result<Arc<Runnable>, Failure> {
+    /// Finds the version that `call` runs, and applies the limit on depth and the rules of access.
+    async fn admit(
+        &self,
+        scope: &Scope,
+        call: &FunctionCall,
+        sender: Option<String>,
+    ) -> Result<Resolved, Failure> {
         if call.depth >= DEPTH_MAX {
             let message = format!(
                 "function call depth reached the limit of {DEPTH_MAX}; check for a loop of functions that call each other"
@@ -115,28 +132,28 @@ impl Calls {
             let code = ErrorCode::PermissionDenied;
             return Err(Failure::new(code, message, Retry::Never));
         }
-        if let Some(admission) = self.0.admission.get() {
-            let is_triggered = version.config.has_triggers()
-                || (is_client && self.0.closed_as(scope, version).await?.is_some());
-            admission.admit_call(call, is_triggered).await?;
+        let resolved = Resolved { runnable, sender };
+        self.0.check_access(scope, call, &resolved).await?;
+        if self.0.identities.initiator(call) == Initiator::Wechat {
+            Box::pin(self.0.record_receiver(scope, &call.function)).await;
         }
-        self.0.refuse_forgery(scope, call, version).await?;
-        Ok(runnable)
+        Ok(resolved)
     }
 
     /// `parent` is the fence of the function that makes the call.
     async fn answer(
         &self,
         call: &FunctionCall,
+        sender: Option<String>,
         arrival: &Arrival,
         parent: Option<Arc<CallFence>>,
     ) -> Result<FunctionAnswer, Failure> {
         let scope = scope_of(call);
-        let runnable = self.admit(&scope, call).await?;
+        let resolved = self.admit(&scope, call, sender).await?;
         match call.once {
-            true => self.run_once(&scope, call, &runnable, arrival).await,
+            true => self.run_once(&scope, call, &resolved, arrival).await,
             false => {
-                self.run(call, &runnable, arrival.at, parent.as_ref())
+                self.run(call, &resolved, arrival.at, parent.as_ref())
                     .await
                     .0
             }
@@ -147,21 +164,24 @@ impl Calls {
     async fn run(
         &self,
         call: &FunctionCall,
-        runnable: &Runnable,
+        resolved: &Resolved,
         arrived: Instant,
         fence: Option<&Arc<CallFence>>,
     ) -> (Result<FunctionAnswer, Failure>, Observed) {
-        let attempt = fence.map(|fence| &fence.attempt);
+        let context = || {
+            let attempt = fence.map(|fence| fence.attempt.clone());
+            Context::of(call, attempt, resolved.sender.clone())
+        };
         // If no peer takes the call, it runs here: the function may not need the runtime's packages.
         if self.0.engine.missing_runtime().is_some()
-            && let Some(outcome) = Box::pin(self.0.others.run_with_runtime(call, attempt)).await
+            && let Some(outcome) = Box::pin(self.0.others.run_with_runtime(call, &context())).await
         {
             return (outcome, Observed::default());
         }
         let admission = self.0.admission.get();
         let share = admission.map(|admission| admission.share(&call.env, Work::Call));
         let (share, mut observed) = (share.unwrap_or_default(), Observed::default());
-        let here = Box::pin(self.run_here(call, runnable, arrived, fence, &mut observed));
+        let here = Box::pin(self.run_here(call, resolved, arrived, fence, &mut observed));
         // A nested call has its parent's turn, and a notice needs none.
         let ran = match call.depth {
             0 if !is_notice(call) => share.run(Instant::now() + START_MAX, here).await,
@@ -169,7 +189,7 @@ impl Calls {
         };
         let outcome = match ran {
             Ok(Ran::Answered(outcome)) => outcome,
-            Ok(Ran::Unable(why)) => Box::pin(self.0.others.run(call, attempt, &why)).await,
+            Ok(Ran::Unable(why)) => Box::pin(self.0.others.run(call, &context(), &why)).await,
             Err(late) => Err(late.into()),
         };
         share.charge(observed.computed);
@@ -177,7 +197,7 @@ impl Calls {
     }
 
     /// Runs a call forwarded by another node.
-    pub(crate) async fn run_forwarded(&self, call: &FunctionCall, attempt: Option<Attempt>) -> Ran {
+    pub(crate) async fn run_forwarded(&self, call: &FunctionCall, context: Context) -> Ran {
         let _work = self.0.drain.start();
         if self.0.drain.phase() >= Phase::Closed {
             return Ran::Unable("this node is shutting down".to_owned());
@@ -194,15 +214,19 @@ impl Calls {
             Err(failure) => return Ran::Answered(Err(failure)),
         };
         let (arrived, mut observed) = (Instant::now(), Observed::default());
-        let Some(attempt) = attempt else {
-            return Box::pin(self.run_here(call, &runnable, arrived, None, &mut observed)).await;
+        let resolved = Resolved {
+            runnable,
+            sender: context.sender,
+        };
+        let Some(attempt) = context.attempt else {
+            return Box::pin(self.run_here(call, &resolved, arrived, None, &mut observed)).await;
         };
         let (fence, mut unable) = (self.0.fences.open(scope, attempt), None);
         if let Err(failure) = fence.check().await {
             return Ran::Answered(Err(failure));
         }
         let running = Box::pin(async {
-            let here = self.run_here(call, &runnable, arrived, Some(&fence), &mut observed);
+            let here = self.run_here(call, &resolved, arrived, Some(&fence), &mut observed);
             let outcome = match here.await {
                 Ran::Answered(outcome) => outcome,
                 Ran::Unable(why) => {
@@ -226,12 +250,12 @@ impl Calls {
     async fn run_here(
         &self,
         call: &FunctionCall,
-        runnable: &Runnable,
+        resolved: &Resolved,
         arrived: Instant,
         fence: Option<&Arc<CallFence>>,
         observed: &mut Observed,
     ) -> Ran {
-        let parts = &self.0;
+        let (parts, runnable) = (&self.0, &*resolved.runnable);
         let runner = match parts.engine.runner().await {
             Ok(runner) => runner
                 .at_depth(call.depth.into())
@@ -250,19 +274,7 @@ impl Calls {
         let deadline = Instant::now() + START_MAX + runnable.worker.timeout;
         let invocation = async {
             parts.packages.ready(&call.env, &runnable.version).await?;
-            let identities = &parts.identities;
-            let mut invocation = identities
-                .invocation(call, runnable, &parts.packages, deadline)
-                .await?;
-            if parts
-                .lacks_subject(&scope_of(call), call, &runnable.version)
-                .await?
-            {
-                invocation
-                    .identity
-                    .insert(crate::identity::WITHOUT_NOTICE, "true".to_owned());
-            }
-            Ok::<_, Failure>(invocation)
+            parts.invocation(call, resolved, deadline).await
         };
         let invocation = match invocation.await {
             Ok(invocation) => invocation,
@@ -336,6 +348,7 @@ impl Calls {
         if !environment.is_current() {
             return Ran::Answered(outcome);
         }
+        parts.trace_undefined_condition(call, &record);
         parts.metrics.count(&call.env, &record);
         parts
             .recorder
@@ -402,7 +415,7 @@ impl Incarnation {
 }
 
 /// Whether a user, a visitor or a stranger makes the call directly.
-fn is_client(call: &FunctionCall) -> bool {
+pub(crate) fn is_client(call: &FunctionCall) -> bool {
     match &call.caller {
         Caller::User(_) => call.depth == 0,
         Caller::System => call.source == Source::Http,
@@ -415,7 +428,7 @@ fn is_notice(call: &FunctionCall) -> bool {
     call.caller == Caller::System && call.source == Source::Call
 }
 
-fn scope_of(call: &FunctionCall) -> Scope {
+pub(crate) fn scope_of(call: &FunctionCall) -> Scope {
     Scope {
         env: call.env.clone(),
         request_id: call.request_id.clone(),
@@ -461,6 +474,15 @@ impl CallFunctions for Calls {
 
     fn call_as(
         &self,
+        call: FunctionCall,
+        arrival: Arrival,
+    ) -> BoxFuture<'_, Result<FunctionAnswer, Failure>> {
+        self.call_from(None, call, arrival)
+    }
+
+    fn call_from(
+        &self,
+        sender: Option<String>,
         mut call: FunctionCall,
         arrival: Arrival,
     ) -> BoxFuture<'_, Result<FunctionAnswer, Failure>> {
@@ -478,7 +500,7 @@ impl CallFunctions for Calls {
         let (calls, parent) = (self.clone(), CallFence::current());
         let running = tokio::spawn(async move {
             let outcome = CALLER
-                .scope(caller, calls.answer(&call, &arrival, parent))
+                .scope(caller, calls.answer(&call, sender, &arrival, parent))
                 .await;
             span::record(calls.parts(), &call, arrival, &outcome);
             drop(work);

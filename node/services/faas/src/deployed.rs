@@ -5,6 +5,7 @@ use yunbase_base::system_store::Scope;
 
 use crate::calls::Parts;
 use crate::deploy::Live;
+use crate::identity::is_openid_optional;
 use crate::{Exposure, Handler};
 
 /// A live function.
@@ -16,6 +17,8 @@ pub struct Deployed {
     pub created_at_ms: i64,
     /// Empty if it may reach every public host.
     pub allowed_hosts: Vec<String>,
+    /// Whether it declares that it handles callers without an OPENID.
+    pub is_openid_optional: bool,
     /// `None` unless it was asked for, because finding it reads the code.
     pub exposure: Option<Exposure>,
 }
@@ -51,6 +54,7 @@ pub(crate) async fn describe(
             name: live.version.function,
             created_at_ms: live.version.created_at_ms,
             allowed_hosts: live.version.config.allowed_hosts,
+            is_openid_optional: is_openid_optional(&live.function.variables),
             exposure,
         });
     }

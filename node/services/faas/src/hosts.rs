@@ -76,7 +76,7 @@ impl Host for VersionHost {
         };
         let mut variables = BTreeMap::from([("SCF_FUNCTIONNAME", self.function.clone())]);
         // A node that has found the function has loaded the cluster's key.
-        if let Some(key) = self.parts.keys.issue_grant(&grant) {
+        if let Some(key) = self.parts.keys.issue_to(Some(&self.function), &grant, None) {
             variables.insert("TENCENTCLOUD_SECRETID", key.id);
             variables.insert("TENCENTCLOUD_SECRETKEY", key.secret);
         }

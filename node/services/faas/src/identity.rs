@@ -5,7 +5,6 @@
 //! environment: each call has a key that expires soon after the call.
 
 mod headers;
-mod origin;
 mod payer;
 
 use std::collections::BTreeMap;
@@ -25,8 +24,7 @@ use yunbase_base::functions::call::{FunctionCall, Source};
 use yunbase_base::functions::keys::{FunctionKeys, Grant, IssuedKey, Right};
 use yunbase_functions::Invocation;
 
-pub(crate) use self::origin::Origin;
-use crate::packages::{Packages, Sign};
+use crate::access::Initiator;
 use crate::permissions::Permissions;
 use crate::registry::{REGION, Runnable};
 
@@ -40,8 +38,6 @@ const KEY_GRACE: Duration = Duration::from_secs(60);
 
 /// Tells the worker that the caller may see the documents of all users anyway; see `openid.js`.
 const PRIVILEGED: &str = "YUNBASE_PRIVILEGED_CALL";
-/// Tells the worker that a client calls a handler, so that the members of WeChat's events are undefined; see `openid.js`.
-pub(crate) const WITHOUT_NOTICE: &str = "YUNBASE_CALL_WITHOUT_NOTICE";
 /// A second key, as `id.secret`, for callbacks that may be working for any of several overlapping calls; see `calls.js`.
 const KEY_WITHOUT_CALLER: &str = "YUNBASE_KEY_WITHOUT_CALLER";
 /// The source of calls that are made with that key.
@@ -91,14 +87,18 @@ impl Identities {
         }
     }
 
-    /// What a worker is given for `call`, which may take until `deadline`.
+    /// What a worker is given for `call`, which may take until `deadline`, and whether ids were removed from its `userInfo`.
+    ///
+    /// With `keeps_claim`, those of a caller without an OPENID stay. `wraps_info` is asked whether to make an object of a WeChat
+    /// user's `userInfo` that is none.
     pub(crate) async fn invocation(
         &self,
         call: &FunctionCall,
         runnable: &Runnable,
-        packages: &Packages,
+        keeps_claim: bool,
+        wraps_info: impl Future<Output = Result<bool, Failure>>,
         deadline: Instant,
-    ) -> Result<Invocation, Failure> {
+    ) -> Result<(Invocation, bool), Failure> {
         let payer = payer::of(call);
         let user = match &call.caller {
             Caller::User(user) => Some(&**user),
@@ -132,47 +132,44 @@ impl Identities {
         UNKNOWN_SOURCE.clone_into(&mut grant.source);
         let key = self.issue(&grant, call)?;
         identity.insert(KEY_WITHOUT_CALLER, format!("{}.{}", key.id, key.secret));
-        let is_declared = is_openid_optional(&runnable.worker.environment);
         let text = match call.event.trim_ascii() {
             b"" => b"{}",
             text => text,
         };
-        let info = match user.filter(|user| user.login_type == LoginType::Wechat) {
-            Some(user) => match with_identity(text, user, &known) {
-                Identified::Extended(info) => Some(info),
-                Identified::Wrapped(_) if is_declared => None,
-                Identified::Wrapped(info) => {
-                    let code = packages.mentions(&call.env, &runnable.version).await?;
-                    code.has(Sign::ReadsIdInEvent).then_some(info)
-                }
-            },
-            None if (is_declared && call.depth > 0) || !self.is_clients_event(call) => None,
+        let wechat_user = user.filter(|user| user.login_type == LoginType::Wechat);
+        let info = match wechat_user.map(|user| with_identity(text, user, &known)) {
+            Some(Identified::Extended(info)) => Some(info),
+            Some(Identified::Wrapped(info)) => wraps_info.await?.then_some(info),
+            None if keeps_claim => None,
             None => without_claim(text),
         };
-        Ok(Invocation {
+        let has_lost_claim = wechat_user.is_none() && info.is_some() && text.starts_with(b"{");
+        let invocation = Invocation {
             request_id: call.request_id.clone(),
             event: event(text, info),
             context: context(call, runnable),
             identity,
             deadline,
-        })
+        };
+        Ok((invocation, has_lost_claim))
     }
 
-    /// Whether a user, a visitor or a stranger may have written the event. Many functions pass on what they receive.
-    pub(crate) fn is_clients_event(&self, call: &FunctionCall) -> bool {
-        if Origin::of(call) == Origin::Authored {
-            return false;
-        }
+    pub(crate) fn initiator(&self, call: &FunctionCall) -> Initiator {
         match &call.caller {
-            Caller::User(user) => payer::appid(user).is_none(),
+            Caller::User(user) if payer::appid(user).is_some() => Initiator::Wechat,
+            Caller::User(_) => Initiator::User,
             Caller::Administrator { .. } | Caller::System => {
-                !is_privileged(call, &self.first_source(call, None))
+                match &*self.first_source(call, None) {
+                    "wx_paycallback" | "wx_push" => Initiator::Wechat,
+                    source if is_privileged(call, source) => Initiator::Owner,
+                    _ => Initiator::User,
+                }
             }
         }
     }
 
     fn issue(&self, grant: &Grant, call: &FunctionCall) -> Result<IssuedKey, Failure> {
-        let key = self.keys.issue_for_call(grant, Some(&call.request_id));
+        let key = (self.keys).issue_to(Some(&call.function), grant, Some(&call.request_id));
         key.ok_or_else(|| {
             let message = "this node has not loaded the cluster configuration yet; retry later";
             Failure::new(ErrorCode::ResourceNotInitial, message, Retry::Safe)
@@ -512,7 +509,7 @@ mod tests {
     }
 
     #[test]
-    fn an_event_is_a_clients_unless_a_server_or_a_function_wrote_it() {
+    fn a_chain_of_unknown_origin_counts_as_a_users() {
         let (keys, clock) = (
             FunctionKeys::fixed([2; 32]),
             yunbase_base::testing::Fixture::new(),
@@ -537,21 +534,21 @@ mod tests {
         let ann = || Caller::User(user(LoginType::Wechat).into());
         let notice = call(r#"{"userInfo":{"appId":"a","openId":"o"}}"#, Caller::System);
         let payer = Caller::User(payer::of(&notice).unwrap().into());
-        for (caller, depth, event, expected) in [
-            (ann(), 0, "{\r}", true),
-            (ann(), 1, "{}", true),
-            (ann(), 1, "{\r}", false),
-            (function("wx_http"), 1, "{}", true),
-            (function(UNKNOWN_SOURCE), 1, "{}", true),
-            (function("wx_trigger"), 1, "{}", false),
-            (Caller::System, 0, "{}", false),
-            (payer, 1, "{}", false),
+        for (caller, depth, expected) in [
+            (ann(), 0, Initiator::User),
+            (ann(), 1, Initiator::User),
+            (function("wx_http"), 1, Initiator::User),
+            (function(UNKNOWN_SOURCE), 1, Initiator::User),
+            (function("wx_trigger"), 1, Initiator::Owner),
+            (function("wx_push"), 1, Initiator::Wechat),
+            (Caller::System, 0, Initiator::Wechat),
+            (payer, 1, Initiator::Wechat),
         ] {
             let call = FunctionCall {
                 depth,
-                ..call(event, caller)
+                ..call("{}", caller)
             };
-            assert_eq!(identities.is_clients_event(&call), expected, "{call:?}");
+            assert_eq!(identities.initiator(&call), expected, "{call:?}");
         }
     }
 }

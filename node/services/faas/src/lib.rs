@@ -11,6 +11,7 @@
 //! * A function acts for its caller with a key that expires one minute after the call's time limit. The key of an
 //!   HTTP function has no user, and lasts as long as its process may.
 
+mod access;
 mod background;
 mod calls;
 mod changes;
@@ -26,6 +27,7 @@ mod handlers;
 mod hosts;
 mod identity;
 mod in_use;
+mod legacy;
 mod logs;
 mod metrics;
 #[doc(hidden)]
@@ -50,13 +52,14 @@ mod timers;
 #[cfg(test)]
 mod trigger_fixture;
 
+pub use access::Exposure;
 #[doc(hidden)]
 pub use changes::RestoredTrigger;
 pub use changes::position as change_log_position;
 #[doc(hidden)]
 pub use deployed::Deployed;
 pub use engine::{EngineConfig, EngineOptions};
-pub use handlers::{Exposure, Handler};
+pub use handlers::Handler;
 pub use peer_client::PeerFunctions;
 pub use service::FunctionService;
 #[doc(hidden)]

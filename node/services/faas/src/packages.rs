@@ -3,9 +3,9 @@
 //! users and creates new ones, and `recent` finds packages with the same dependencies.
 
 mod cache;
-mod mentions;
 mod recent;
 mod source;
+pub(crate) mod text;
 
 use std::collections::HashMap;
 use std::fs::File;
@@ -28,7 +28,6 @@ use crate::engine::Engine;
 use crate::record::VersionRecord;
 use crate::sharing;
 use cache::{PackageCache, remove};
-pub(crate) use mentions::{Mentions, Sign};
 use recent::{Recent, Unpacked};
 pub(crate) use source::NewCode;
 use yunbase_base::error_code::ErrorCode;
@@ -55,8 +54,6 @@ struct Inner {
     fetch_locks: Mutex<HashMap<String, Arc<tokio::sync::Mutex<()>>>>,
     /// Limits concurrent source reads and edits.
     source_turns: Semaphore,
-    /// By digest.
-    mentions: moka::sync::Cache<String, Arc<Mentions>>,
 }
 
 impl Packages {
@@ -74,7 +71,6 @@ impl Packages {
             shares_files: isolation_min >= Isolation::Namespaces,
             fetch_locks: Mutex::default(),
             source_turns: Semaphore::new(source::TURNS_MAX),
-            mentions: moka::sync::Cache::new(mentions::PACKAGES_MAX),
         })))
     }
 

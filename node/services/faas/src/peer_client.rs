@@ -63,10 +63,30 @@ pub(crate) enum Ran {
 
 /// What the released message of a forwarded call lacks. Earlier releases neither send nor read it.
 #[derive(Default, Serialize, Deserialize)]
-struct Context {
-    attempt: Option<Attempt>,
+pub(crate) struct Context {
+    pub(crate) attempt: Option<Attempt>,
+    /// The function that makes the call.
+    pub(crate) sender: Option<String>,
     /// Of the calling function, if that has no user. It tells whether a stranger began the chain of calls.
     key_id: Option<String>,
+}
+
+impl Context {
+    pub(crate) fn of(
+        call: &FunctionCall,
+        attempt: Option<Attempt>,
+        sender: Option<String>,
+    ) -> Self {
+        let key_id = match &call.caller {
+            Caller::Administrator { key_id } if call.depth > 0 => Some(key_id.clone()),
+            _ => None,
+        };
+        Self {
+            attempt,
+            sender,
+            key_id,
+        }
+    }
 }
 
 const NO_NODE: &str = "no node can run functions";
@@ -154,9 +174,9 @@ impl PeerClient {
     pub(crate) async fn run_with_runtime(
         &self,
         call: &FunctionCall,
-        attempt: Option<&Attempt>,
+        context: &Context,
     ) -> Option<Result<FunctionAnswer, Failure>> {
-        self.run_on(self.with_runtime(), call, attempt, &mut Vec::new())
+        self.run_on(self.with_runtime(), call, context, &mut Vec::new())
             .await
     }
 
@@ -164,7 +184,7 @@ impl PeerClient {
     pub(crate) async fn run(
         &self,
         call: &FunctionCall,
-        attempt: Option<&Attempt>,
+        context: &Context,
         why: &str,
     ) -> Result<FunctionAnswer, Failure> {
         self.map.fitness().need_runtime();
@@ -175,7 +195,7 @@ impl PeerClient {
         for node in self.nodes().iter().filter(|node| !nodes.contains(node)) {
             reasons.push(format!("node {node} is unreachable"));
         }
-        let outcome = self.run_on(nodes, call, attempt, &mut reasons).await;
+        let outcome = self.run_on(nodes, call, context, &mut reasons).await;
         outcome.unwrap_or_else(|| {
             let message = format!("{NO_NODE} ({})", reasons.join("; "));
             Err(Failure::new(
@@ -205,7 +225,7 @@ impl PeerClient {
         &self,
         nodes: Vec<u64>,
         call: &FunctionCall,
-        attempt: Option<&Attempt>,
+        context: &Context,
         reasons: &mut Vec<String>,
     ) -> Option<Result<FunctionAnswer, Failure>> {
         // Other callers cannot retry safely, or are in no hurry.
@@ -217,7 +237,7 @@ impl PeerClient {
             // A started function runs to completion even if its caller stops waiting.
             let until = call.deadline.max(Instant::now() + BACKGROUND_CALL_TIME);
             let answer =
-                tokio::time::timeout_at(until.into(), client.run(request_of(call, attempt)));
+                tokio::time::timeout_at(until.into(), client.run(request_of(call, context)));
             let timed_out = |_| Err(Status::deadline_exceeded("request timed out"));
             let answer = tokio::select! {
                 biased;
@@ -381,30 +401,23 @@ fn is_unsent(status: &Status) -> bool {
     false
 }
 
-fn request_of(call: &FunctionCall, attempt: Option<&Attempt>) -> Request<RunFunctionRequest> {
-    let key_id = match &call.caller {
-        Caller::Administrator { key_id } if call.depth > 0 => Some(key_id.clone()),
-        _ => None,
-    };
-    let attempt = attempt.cloned();
-    let context = serde_json::to_vec(&Context { attempt, key_id }).unwrap_or_default();
+fn request_of(call: &FunctionCall, context: &Context) -> Request<RunFunctionRequest> {
+    let context = serde_json::to_vec(context).unwrap_or_default();
     let mut request = Request::new(wire_of(call));
     (request.metadata_mut()).insert_bin(CONTEXT, MetadataValue::from_bytes(&context));
     request
 }
 
-fn forwarded(
-    request: Request<RunFunctionRequest>,
-) -> Result<(FunctionCall, Option<Attempt>), String> {
+fn forwarded(request: Request<RunFunctionRequest>) -> Result<(FunctionCall, Context), String> {
     let context = request.metadata().get_bin(CONTEXT);
     let context =
         context.and_then(|value| serde_json::from_slice::<Context>(&value.to_bytes().ok()?).ok());
-    let Context { attempt, key_id } = context.unwrap_or_default();
+    let mut context = context.unwrap_or_default();
     let mut call = call_of(request.into_inner())?;
-    if let Some(key_id) = key_id {
+    if let Some(key_id) = context.key_id.take() {
         call.caller = Caller::Administrator { key_id };
     }
-    Ok((call, attempt))
+    Ok((call, context))
 }
 
 fn wire_of(call: &FunctionCall) -> RunFunctionRequest {
@@ -529,9 +542,9 @@ impl Functions for PeerFunctions {
         &self,
         request: Request<RunFunctionRequest>,
     ) -> Result<Response<RunFunctionResponse>, Status> {
-        let (call, attempt) = forwarded(request).map_err(Status::invalid_argument)?;
+        let (call, context) = forwarded(request).map_err(Status::invalid_argument)?;
         Ok(Response::new(to_response(
-            self.calls.run_forwarded(&call, attempt).await,
+            self.calls.run_forwarded(&call, context).await,
         )))
     }
 

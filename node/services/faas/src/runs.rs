@@ -13,11 +13,11 @@
 
 use std::future::Future;
 use std::sync::{Arc, OnceLock};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use bson::doc;
 use serde::Serialize;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 use yunbase_base::admission::Admission;
 use yunbase_base::call::{Caller, Failure, Retry};
 use yunbase_base::clock::Clock;
@@ -166,7 +166,7 @@ impl Runs {
                     return self.run(scope, call, kind, record, running).await;
                 }
                 Claim::Ended(outcome) => return to_result(outcome),
-                Claim::Elsewhere if Instant::now() + wait < call.deadline => {
+                Claim::Elsewhere if Instant::now() + wait < call.deadline.into() => {
                     tokio::time::sleep(wait).await;
                     wait = (wait * 2).min(WAIT_MAX);
                 }
@@ -492,7 +492,7 @@ pub(crate) mod tests {
             address: None,
             request_id: request_id.into(),
             once: true,
-            deadline: Instant::now() + Duration::from_secs(5),
+            deadline: Instant::now().into_std() + Duration::from_secs(5),
         }
     }
 
@@ -503,7 +503,7 @@ pub(crate) mod tests {
         }
     }
 
-    #[tokio::test(flavor = "multi_thread")]
+    #[tokio::test(start_paused = true)]
     async fn many_who_ask_at_once_get_the_outcome_of_one_run() {
         let bed = Fixture::new();
         let count = AtomicU32::new(0);
@@ -577,7 +577,7 @@ pub(crate) mod tests {
         assert_eq!(outcome, Ok(answer("5")));
     }
 
-    #[tokio::test(flavor = "multi_thread")]
+    #[tokio::test(start_paused = true)]
     async fn a_call_whose_node_died_is_taken_over_and_one_that_did_not_start_is_free() {
         let bed = Fixture::new();
         let lease = Duration::from_millis(150);
@@ -633,7 +633,7 @@ pub(crate) mod tests {
         }
     }
 
-    #[tokio::test(flavor = "multi_thread")]
+    #[tokio::test(start_paused = true)]
     async fn a_long_call_keeps_its_claim_whatever_clocks_say_and_who_waits_writes_nothing() {
         let bed = Fixture::new();
         let lease = Duration::from_millis(300);

@@ -13,6 +13,7 @@ use moka::sync::Cache;
 use tokio::sync::watch;
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::lenient_json;
+use yunbase_base::policy::Compatibility;
 use yunbase_base::policy::names::{HOLD_CONNECTIONS, SHARED_WORKERS};
 use yunbase_functions::Runner;
 use yunbase_functions::package::settings::{OVERRIDES_FILE, SHARED_WORKER, shared_worker};
@@ -21,7 +22,7 @@ use crate::deploy::Live;
 use crate::engine::Engine;
 use crate::packages::Packages;
 use crate::permissions;
-use crate::registry::{Runnable, worker_id};
+use crate::registry::{Runnable, worker_compatibility, worker_id};
 
 /// Packages whose setting is remembered.
 const PACKAGES_MAX: u64 = 10_000;
@@ -82,7 +83,8 @@ impl Sharing {
             return None;
         }
         let identity = self.0.map.env_identity(env);
-        Some(format!("{identity}/{}", runnable.secrets_digest))
+        let (compatibility, secrets) = (runnable.compatibility.as_str(), &runnable.secrets_digest);
+        Some(format!("{identity}/{secrets}-{compatibility}"))
     }
 
     /// The handle with which to call or load a version. Its package must be ready.
@@ -90,6 +92,10 @@ impl Sharing {
         let runner = runner.sharing(self.group(env, runnable).await.as_deref());
         let policy = self.0.map.policy(env);
         runner.holding_connections(policy.is_some_and(|policy| policy.allows(HOLD_CONNECTIONS)))
+    }
+
+    fn compatibility(&self, env: &str) -> Compatibility {
+        worker_compatibility(&self.0.map, env)
     }
 
     /// Unlike most switches, it is off without a policy.
@@ -126,7 +132,7 @@ impl Sharing {
             return Vec::new();
         };
         let late = lives.into_iter().filter(|Live { function, version }| {
-            let id = worker_id(env, &function.name, version.number, function.generation);
+            let id = worker_id(env, function, version.number, self.compatibility(env));
             runner.has_late_timer(&id, &version.digest)
         });
         late.map(|live| live.function.name).collect()
@@ -157,13 +163,13 @@ impl Sharing {
         if allows == Some(false) {
             return Some(Alone::Setting);
         }
-        let id = worker_id(env, &function.name, version.number, function.generation);
+        let id = worker_id(env, function, version.number, self.compatibility(env));
         let runner = self.0.engine.started()?;
         let harm = runner.harm_of(&id, &version.digest);
         harm.or_else(|| runner.why_alone(&id)).map(Alone::Code)
     }
 
-    /// Retires the workers of each environment that is deleted or whose setting changes, until the node stops.
+    /// Retires the workers of each environment that is deleted or whose settings change, until the node stops.
     pub(crate) async fn run(self, mut stopping: watch::Receiver<bool>) {
         let mut changes = self.0.map.watch();
         let mut before = self.environments();
@@ -173,24 +179,27 @@ impl Sharing {
                 _ = stopping.wait_for(|stopping| *stopping) => return,
             }
             let now = self.environments();
-            for (env, was_on) in &before {
-                if now.get(env) != Some(was_on) {
-                    self.retire(env, !now.contains_key(env));
+            for (env, (was_on, compatibility)) in &before {
+                match now.get(env).filter(|(_, value)| value == compatibility) {
+                    Some((is_on, _)) if is_on == was_on => {}
+                    same => self.retire(env, same.is_none()),
                 }
             }
             before = now;
         }
     }
 
-    /// Whether the setting is on, for each environment.
-    fn environments(&self) -> HashMap<String, bool> {
+    /// Whether the setting is on, and the compatibility of workers, for each environment.
+    fn environments(&self) -> HashMap<String, (bool, Compatibility)> {
         let map = self.0.map.get();
         let names = map.environments.keys();
-        names.map(|env| (env.clone(), self.is_on(env))).collect()
+        names
+            .map(|env| (env.clone(), (self.is_on(env), self.compatibility(env))))
+            .collect()
     }
 
-    /// Unless `is_deleted`, spares the functions that are known to have their own processes in both modes.
-    fn retire(&self, env: &str, is_deleted: bool) {
+    /// Unless `retires_all`, spares the functions that are known to have their own processes in both modes.
+    fn retire(&self, env: &str, retires_all: bool) {
         let Some(runner) = self.0.engine.started() else {
             return;
         };
@@ -198,7 +207,7 @@ impl Sharing {
         runner.retire(|version| {
             let may_share =
                 !version.member.is_empty() && self.0.allowed.get(&version.package) != Some(false);
-            version.id.starts_with(&prefix) && (is_deleted || may_share)
+            version.id.starts_with(&prefix) && (retires_all || may_share)
         });
     }
 }

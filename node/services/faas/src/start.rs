@@ -1,5 +1,6 @@
 //! Assembles the function subsystem of a node, and starts and stops its background tasks.
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
@@ -11,7 +12,7 @@ use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use yunbase_auth::Auth;
 use yunbase_auth::grpc::Authenticator;
-use yunbase_base::admission::Admission;
+use yunbase_base::admission::{Admission, Declarations};
 use yunbase_base::call::{Execute, Failure};
 use yunbase_base::clock::Clock;
 use yunbase_base::cluster::map::SharedMap;
@@ -29,6 +30,7 @@ use yunbase_net::peer_proto::FunctionsReport;
 use yunbase_net::peers::EndpointFactory;
 use yunbase_proxy::HttpFunctions;
 
+use crate::access::{DeployedFunctions, Exposure, Receivers};
 use crate::background::Background;
 use crate::calls::{self, Calls};
 use crate::clock_steps::{ClockSteps, Earliest, Latest};
@@ -38,7 +40,7 @@ use crate::deployed::{Deployed, describe};
 use crate::engine::{Engine, EngineOptions};
 use crate::fences::{Fences, isolation_of};
 use crate::first_attempts::FirstAttempts;
-use crate::handlers::{self, Exposure};
+use crate::handlers;
 use crate::hosts::{self, Hosts};
 use crate::identity::Identities;
 use crate::in_use::InUse;
@@ -151,7 +153,7 @@ impl NodeFunctions {
             let lead = lead.clone();
             Arc::new(move |env: &str| lead.has_replica_of(env))
         };
-        let registry = Registry::new(store.clone(), secrets.clone(), has_replica);
+        let registry = Registry::new(map.clone(), store.clone(), secrets.clone(), has_replica);
         let permissions = Permissions::new(options.packages());
         let packages = Packages::open(files, options.packages(), options.isolation_min);
         let packages = packages.with_context(|| {
@@ -207,7 +209,9 @@ impl NodeFunctions {
             others: others.clone(),
             clock,
             node,
-            triggered: handlers::Recent::default(),
+            code_senders: handlers::recent(handlers::RECENT_LIFE),
+            receivers: Receivers::new(store.clone()),
+            legacy: crate::legacy::Recent::default(),
             admission: OnceLock::new(),
         });
         let cluster_clock = ClusterClock::new(Arc::new(Earliest(steps)), others.clone());
@@ -386,10 +390,28 @@ impl NodeFunctions {
         scope: &Scope,
         name: &str,
     ) -> Result<Option<crate::Handler>, Failure> {
+        let parts = self.calls.parts();
+        let policy = parts.map.policy(&scope.env).unwrap_or_default();
         match self.deployer.live(scope, name).await? {
-            Some((_, version)) => self.calls.parts().closed_as(scope, &version).await,
+            Some((_, version)) => parts.closed_as(scope, &policy, &version).await,
             None => Ok(None),
         }
+    }
+
+    /// The functions that payment notices or pushed messages have reached.
+    #[doc(hidden)]
+    pub fn notice_receivers<'a>(
+        &'a self,
+        scope: &'a Scope,
+    ) -> BoxFuture<'a, Result<BTreeSet<String>, Failure>> {
+        Box::pin(self.calls.parts().notice_receivers(scope))
+    }
+
+    /// Checks changes of policy against the deployed functions.
+    #[doc(hidden)]
+    pub fn declarations(&self) -> Arc<dyn Declarations> {
+        let (calls, deployer) = (self.calls.clone(), self.deployer.clone());
+        Arc::new(DeployedFunctions { calls, deployer })
     }
 
     /// The functions whose timers have sent a request during a later call on this node.

@@ -11,6 +11,10 @@ use yunbase_base::system_store::{Index, Layout, SystemStore};
 
 use crate::record::{DEAD_LETTERS, LOGS, RUNS, TIMERS};
 
+/// For each function that WeChat's events have reached, its name and a recent time `at` which one did.
+pub(crate) const NOTICE_RECEIVERS: &str = "_sys.notice_receivers";
+/// As long as orders are kept.
+const RECEIVER_LIFE: Duration = Duration::from_secs(90 * 86_400);
 /// How long dead letters are kept.
 const DEAD_LETTER_LIFE: Duration = Duration::from_secs(30 * 86_400);
 
@@ -28,6 +32,7 @@ pub(crate) fn open(execute: Arc<dyn Execute>, timeout: Duration) -> SystemStore 
             RUNS => vec![Index::expiry("at", RUN_LIFE)],
             TIMERS => vec![Index::of("by_due", &["due"])],
             DEAD_LETTERS => vec![Index::expiry("at", DEAD_LETTER_LIFE)],
+            NOTICE_RECEIVERS => vec![Index::expiry("at", RECEIVER_LIFE)],
             _ => Vec::new(),
         },
         total: (collection == RUNS).then_some(EXPLICIT_BYTES),

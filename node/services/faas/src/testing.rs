@@ -88,7 +88,12 @@ impl Kit {
         engine.stop(Instant::now()).await;
         let store = store::open(documents.clone(), Duration::from_secs(5));
         let secrets = Secrets::fixed([1; 32]);
-        let registry = Registry::new(store.clone(), secrets.clone(), Arc::new(|_: &str| true));
+        let registry = Registry::new(
+            SharedMap::default(),
+            store.clone(),
+            secrets.clone(),
+            Arc::new(|_: &str| true),
+        );
         let nobody = |_: u64| Err("there is one node".to_owned());
         let others = Arc::new(PeerClient::new(1, SharedMap::default(), Arc::new(nobody)));
         let start = |_: String| -> BoxFuture<'static, Result<String, Failure>> {
@@ -125,7 +130,9 @@ impl Kit {
             others: others.clone(),
             clock: documents.clone(),
             node: 1,
-            triggered: crate::handlers::Recent::default(),
+            code_senders: crate::handlers::recent(crate::handlers::RECENT_LIFE),
+            receivers: crate::access::Receivers::new(store.clone()),
+            legacy: crate::legacy::Recent::default(),
             admission: std::sync::OnceLock::new(),
         });
         let deployer = Deployer::new(deploy::Parts {

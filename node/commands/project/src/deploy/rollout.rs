@@ -17,6 +17,7 @@ use super::installer::{Installer, Target};
 use super::package::{Package, Sent, check_main, overrides};
 use super::package_cache::cache;
 use super::plan::Change;
+use super::policy::PolicyPlan;
 use super::project::{LocalFunction, Project};
 use super::schema::Schema;
 use super::unknown_names;
@@ -59,6 +60,7 @@ struct Rollout<'a> {
     how: How,
     /// `None` without a project file.
     schema: Option<Schema>,
+    policy: PolicyPlan,
     live: BTreeMap<String, FunctionInfo>,
     steps: Vec<Step>,
     activation: Activation,
@@ -92,6 +94,7 @@ pub(crate) async fn roll_out(
             Some(file) => Some(Schema::plan(file, &client, environment).await?),
             None => None,
         },
+        policy: Box::pin(PolicyPlan::of(&project, environment)).await?,
         activation: Activation {
             functions: patient.functions(),
             skips_broken: how.skip_broken,
@@ -156,6 +159,7 @@ impl Rollout<'_> {
             .schema
             .iter()
             .flat_map(Schema::changes)
+            .chain(self.policy.change())
             .next()
             .is_some();
         // One atomic request checks its functions itself; anything more needs a check beforehand.
@@ -165,6 +169,9 @@ impl Rollout<'_> {
             if let Some(schema) = &self.schema {
                 schema.apply(&self.client, self.environment).await?;
             }
+            (self.policy)
+                .apply(self.environment, &self.activation.broken)
+                .await?;
         }
         let mut answer = self.activation.submit(self.how.dry_run).await?;
         self.refuse_broken()?;
@@ -257,7 +264,7 @@ impl Rollout<'_> {
     fn announce(&self) {
         let due = || self.steps.iter().filter(|step| step.change != Change::None);
         let target = self.environment.describe();
-        if let Some(schema) = &self.schema {
+        if self.schema.is_some() || self.policy.change().is_some() {
             let functions = due().map(|step| {
                 say!(
                     "deploy function {} ({})",
@@ -266,7 +273,12 @@ impl Rollout<'_> {
                     word(step.change.shown())
                 )
             });
-            let mut lines: Vec<String> = schema.changes().map(printable).chain(functions).collect();
+            let changes = self
+                .schema
+                .iter()
+                .flat_map(Schema::changes)
+                .chain(self.policy.change());
+            let mut lines: Vec<String> = changes.map(printable).chain(functions).collect();
             if lines.is_empty() {
                 lines.push(say!("nothing to change", "无需改动"));
             }
@@ -329,6 +341,7 @@ impl Rollout<'_> {
         }
         let has_file = self.schema.is_some();
         let mut rows = self.schema.map_or_else(Vec::new, |schema| schema.rows);
+        rows.extend(self.policy.row.filter(|_| has_file));
         for (name, change) in changes {
             let version = self.live.get(name).and_then(|live| live.version.as_ref());
             let mut row = json!({

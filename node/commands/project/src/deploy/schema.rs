@@ -9,12 +9,6 @@ use yunbase_base::call::is_system;
 use yunbase_base::cluster::aliases::ALIASES_MAX;
 use yunbase_base::collections::FILES;
 use yunbase_base::error_code::ErrorCode;
-use yunbase_base::policy::Preset;
-use yunbase_base::policy::names::{
-    AUTO_INDEXES, ENV_RESULT_BYTES, HOLD_CONNECTIONS, PREFIX_REDIRECTS, SHARED_WORKERS,
-    STRICT_CALLBACKS,
-};
-use yunbase_client::proto::{PolicyOverride, UpdatePolicyRequest};
 use yunbase_client::{Client, Index};
 use yunbase_docdb_core::limits::INDEXES_PER_COLLECTION_MAX;
 
@@ -26,7 +20,7 @@ use yunbase_cli::language::translated;
 use yunbase_cli::management::Management;
 use yunbase_cli::output::print_note;
 use yunbase_cli::say;
-use yunbase_cli::{ejson, hidden_documents, index_wait, policy, rules};
+use yunbase_cli::{ejson, hidden_documents, index_wait, rules};
 
 const UNCHANGED: &str = "unchanged";
 const LEFT_ALONE: &str = "left alone";
@@ -38,10 +32,9 @@ enum Action {
     BuildIndex(String, Index),
     AddAlias(String),
     SetRules(String, Document),
-    UpdatePolicy(UpdatePolicyRequest),
 }
 
-/// What a deploy changes besides functions.
+/// What a deploy changes besides functions and the policy.
 #[derive(Default)]
 pub(super) struct Schema {
     /// Each with its description.
@@ -80,12 +73,11 @@ impl Schema {
         }
         note_hidden_documents(file, client).await;
         plan.aliases(file, environment).await?;
-        plan.policy(file, environment).await?;
         // Only an index can still fail on the data, so rules change after all of them are built.
         plan.actions.sort_by_key(|(action, _)| match action {
             Action::CreateCollection(..) => 0,
             Action::BuildIndex(..) => 1,
-            Action::AddAlias(_) | Action::SetRules(..) | Action::UpdatePolicy(_) => 2,
+            Action::AddAlias(_) | Action::SetRules(..) => 2,
         });
         Ok(plan)
     }
@@ -283,67 +275,6 @@ impl Schema {
         Ok(())
     }
 
-    async fn policy(
-        &mut self,
-        file: &ProjectFile,
-        environment: &Environment,
-    ) -> Result<(), CliError> {
-        if file.preset.is_none() && file.policy.0.is_empty() {
-            return Ok(());
-        }
-        let management = Management::of(&environment.cluster).await?;
-        let before = management.policy(&environment.env).await?;
-        // `init` and `migrate` write these settings, and a node of an earlier release would refuse the whole deploy for them.
-        let optional = [
-            SHARED_WORKERS,
-            AUTO_INDEXES,
-            PREFIX_REDIRECTS,
-            STRICT_CALLBACKS,
-            HOLD_CONNECTIONS,
-            ENV_RESULT_BYTES,
-        ];
-        let set = file.policy_overrides().filter(|(name, _)| {
-            let is_unknown = optional.contains(&name.as_str())
-                && before.settings.iter().all(|one| one.name != *name);
-            if is_unknown {
-                print_note(say!(
-                    "ignoring `{name}`; upgrade the cluster and deploy again to apply it",
-                    "已忽略 `{name}`；升级集群并重新部署后才会生效"
-                ));
-            }
-            !is_unknown
-        });
-        let request = UpdatePolicyRequest {
-            env: environment.env.clone(),
-            preset: file.preset.map_or("", Preset::as_str).to_owned(),
-            set: set
-                .map(|(name, value)| PolicyOverride { name, value })
-                .collect(),
-            ..UpdatePolicyRequest::default()
-        };
-        let trial = UpdatePolicyRequest {
-            dry_run: true,
-            ..request.clone()
-        };
-        let after = management.update_policy(trial).await?;
-        if after == before {
-            self.row("policy", &after.preset, UNCHANGED);
-            return Ok(());
-        }
-        self.row("policy", &after.preset, "changed");
-        let changed = policy::differences(&before, &after).into_iter();
-        let changed =
-            changed.map(|(name, _, to)| format!("\n    {name} = {}", to.unwrap_or_default()));
-        let text = say!(
-            "apply the {} policy{}",
-            "应用 {} 策略{}",
-            after.preset,
-            changed.collect::<String>()
-        );
-        self.actions.push((Action::UpdatePolicy(request), text));
-        Ok(())
-    }
-
     /// The changes, in words.
     pub(super) fn changes(&self) -> impl Iterator<Item = &str> {
         self.actions.iter().map(|(_, text)| text.as_str())
@@ -356,17 +287,21 @@ impl Schema {
         environment: &Environment,
     ) -> Result<(), CliError> {
         for (action, text) in &self.actions {
-            action.apply(client, environment).await.map_err(|error| {
-                let reason = translated(&error);
-                let message = say!(
-                    "cannot {text}: {reason}; the steps of the plan before it are applied, and no function is deployed",
-                    "无法{text}：{reason}；计划中此前的步骤已经生效，云函数均未部署"
-                );
-                CliError::new(error.exit, message)
-            })?;
+            let applied = action.apply(client, environment).await;
+            applied.map_err(|error| interrupted(text, &error))?;
         }
         Ok(())
     }
+}
+
+/// The error of a deploy whose step `text` has failed.
+pub(super) fn interrupted(text: &str, error: &CliError) -> CliError {
+    let reason = translated(error);
+    let message = say!(
+        "cannot {text}: {reason}; the steps of the plan before it are applied, and no function is deployed",
+        "无法{text}：{reason}；计划中此前的步骤已经生效，云函数均未部署"
+    );
+    CliError::new(error.exit, message)
 }
 
 impl Action {
@@ -390,11 +325,6 @@ impl Action {
             Self::AddAlias(alias) => {
                 let management = Management::of(&environment.cluster).await?;
                 management.add_alias(&environment.env, alias).await?;
-            }
-            Self::UpdatePolicy(request) => {
-                let management = Management::of(&environment.cluster).await?;
-                management.update_policy(request.clone()).await?;
-                management.warn_of_open_functions(&environment.env).await;
             }
             Self::SetRules(name, access) => collection(name).set_access(access).await?,
         }

@@ -5,6 +5,7 @@ use std::path::Path;
 
 use serde_json::{Map, Value};
 use yunbase_base::functions::server::BOOTSTRAP;
+use yunbase_base::policy::callers;
 use yunbase_client::functions::FunctionConfig;
 use yunbase_functions::package::settings::SHARED_WORKER;
 
@@ -18,13 +19,14 @@ const RUNTIME: &str = "Node.js 24";
 /// How labels of runtimes begin that it can stand for.
 const RUNTIME_LABEL: &str = "nodejs";
 /// The members that [`Settings::add`] applies.
-pub(super) const APPLIED: [&str; 14] = [
+pub(super) const APPLIED: [&str; 15] = [
     "timeout",
     "memorySize",
     "concurrency",
     SHARED_WORKER,
     "handler",
     "allowedHosts",
+    "callers",
     "triggers",
     "path",
     "envVariables",
@@ -98,6 +100,8 @@ pub(super) struct Settings {
     pub(super) installs: bool,
     /// Whether it may run in a shared worker, if the files say so.
     pub(super) shares: Option<bool>,
+    /// Who may call it, as the policy stores that, if the files say so.
+    pub(super) callers: Option<String>,
     /// Whether its `aclRule` admits no user.
     pub(super) is_closed: bool,
     pub(super) has_invalid_trigger: bool,
@@ -115,6 +119,7 @@ impl Default for Settings {
             ignored: Vec::new(),
             installs: true,
             shares: None,
+            callers: None,
             is_closed: false,
             has_invalid_trigger: false,
             is_server: None,
@@ -137,6 +142,16 @@ impl Settings {
         let config = &mut self.config;
         // These come first, because `migrate` chooses invoke rules from them even if another member is invalid.
         self.is_closed |= value["aclRule"]["invoke"] == false;
+        if members.get("callers").is_some() {
+            let stored = callers::stored(members.texts("callers")?.iter().map(String::as_str));
+            self.callers = Some(stored.map_err(|expected| {
+                let what = say!(
+                    "{expected}",
+                    "是由 @wechat、@users、@users:any-event 和云函数名称组成的列表，且不超过 1024 字节"
+                );
+                members.wrong("callers", &what)
+            })?);
+        }
         if let Some(given) = members.list("triggers")? {
             config.timers.clear();
             config.changes.clear();

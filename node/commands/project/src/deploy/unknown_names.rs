@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use yunbase_base::call::is_system;
 use yunbase_base::policy::INVOKE_PREFIX;
+use yunbase_base::policy::callers::Callers;
 use yunbase_cli::output::print_note;
 use yunbase_cli::say;
 use yunbase_client::Client;
@@ -14,8 +15,20 @@ use yunbase_client::functions::FunctionInfo;
 use super::project::Project;
 use crate::functions::printable;
 
-/// Checks the invoke rules of the project file.
+/// Checks the lists of callers, and the invoke rules of the project file.
 pub(super) fn note_functions(project: &Project, live: &BTreeMap<String, FunctionInfo>) {
+    for function in &project.functions {
+        let list = function.settings.callers.as_deref().map(Callers);
+        for name in list.into_iter().flat_map(Callers::entries) {
+            if !name.starts_with('@') && !live.contains_key(name) && !project.has(name) {
+                print_note(say!(
+                    "the `callers` of `{}` list function `{name}`, which does not exist; WeChat and users are `@wechat` and `@users`",
+                    "`{}` 的 `callers` 中列出的云函数 `{name}` 不存在；微信和用户应写作 `@wechat` 和 `@users`",
+                    function.name
+                ));
+            }
+        }
+    }
     let Some(file) = &project.file else {
         return;
     };

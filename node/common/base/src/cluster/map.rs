@@ -364,6 +364,13 @@ impl SharedMap {
         self.policies.load().get(env).cloned()
     }
 
+    /// The release whose behaviour applies in `env`.
+    #[doc(hidden)]
+    pub fn compatibility(&self, env: &str) -> crate::policy::Compatibility {
+        let policy = self.policy(env);
+        policy.map(|one| one.compatibility()).unwrap_or_default()
+    }
+
     /// Whether the policy of `env` has the switch `name` on.
     pub fn allows(&self, env: &str, name: &str) -> bool {
         self.policy(env).is_none_or(|policy| policy.allows(name))

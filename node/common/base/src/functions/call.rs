@@ -113,6 +113,17 @@ pub trait CallFunctions: Send + Sync + 'static {
         self.call(call)
     }
 
+    /// Like [`Self::call_as`]. `sender` is the function that makes the call, as its key states.
+    #[doc(hidden)]
+    fn call_from(
+        &self,
+        _sender: Option<String>,
+        call: FunctionCall,
+        arrival: Arrival,
+    ) -> BoxFuture<'_, Result<FunctionAnswer, Failure>> {
+        self.call_as(call, arrival)
+    }
+
     /// How long calls of a function are waiting for a worker on this node.
     #[doc(hidden)]
     fn queue_delay(&self, _env: &str, _function: &str) -> Duration {

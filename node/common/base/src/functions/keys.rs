@@ -62,6 +62,9 @@ struct Payload<T> {
     /// The request id of the call, for traces.
     #[serde(rename = "c", skip_serializing_if = "Option::is_none")]
     call_id: Option<String>,
+    /// The function that holds the key, for the `callers` of those that it calls.
+    #[serde(rename = "f", skip_serializing_if = "Option::is_none")]
+    function: Option<String>,
 }
 
 /// A key as a function gets it.
@@ -114,8 +117,20 @@ impl FunctionKeys {
     /// Like [`Self::issue_grant`]. Requests with the key are traced as part of the call with the request id `call_id`.
     #[doc(hidden)]
     pub fn issue_for_call(&self, grant: &Grant, call_id: Option<&str>) -> Option<IssuedKey> {
+        self.issue_to(None, grant, call_id)
+    }
+
+    /// Like [`Self::issue_for_call`]. Calls with the key count as those of `function`.
+    #[doc(hidden)]
+    pub fn issue_to(
+        &self,
+        function: Option<&str>,
+        grant: &Grant,
+        call_id: Option<&str>,
+    ) -> Option<IssuedKey> {
         let payload = Payload {
             content: grant,
+            function: function.map(str::to_owned),
             // A longer id could make the key too long.
             call_id: call_id
                 .filter(|id| id.len() <= CALL_ID_BYTES_MAX)
@@ -157,6 +172,17 @@ impl FunctionKeys {
         }
         let call: Call = serde_json::from_slice(&self.payload(id)?).ok()?;
         Some(call.c)
+    }
+
+    /// The function that a key was issued to.
+    #[doc(hidden)]
+    pub fn function_of(&self, id: &str) -> Option<String> {
+        #[derive(Deserialize)]
+        struct Holder {
+            f: String,
+        }
+        let holder: Holder = serde_json::from_slice(&self.payload(id)?).ok()?;
+        Some(holder.f)
     }
 
     /// Whether `id` has the form of a function's key.

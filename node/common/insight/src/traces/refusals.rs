@@ -12,7 +12,11 @@ use super::{FUNCTION, LIFE_MS, Span, Traces, fail, span_of};
 
 /// The action of a function's blocked connection.
 pub const CONNECT: &str = "connect";
-/// Its code, as the function sees it.
+/// The action of a nested call whose event has lost the ids in its `userInfo`.
+pub const USER_INFO: &str = "userInfo";
+/// The action of a function's database condition that was undefined.
+pub const CONDITION: &str = "condition";
+/// The code of a blocked connection, as the function sees it.
 const BLOCKED: &str = "EACCES";
 const CODES: [&str; 6] = [
     ErrorCode::DatabaseCollectionNotExist.as_str(),

@@ -22,6 +22,8 @@ export function placeOfFix({ check, subject }: Finding): Target | undefined {
     case 'pay_callback_open':
     case 'pay_callee_open':
     case 'callback_relayed':
+    case 'callers_missing':
+    case 'source_only_mentioned':
     case 'code_sender_open':
     case 'push_handler_open':
     case 'openid_function_open':

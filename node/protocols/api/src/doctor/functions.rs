@@ -4,6 +4,7 @@ use bson::{RawDocumentBuf, rawdoc};
 use yunbase_auth::records::{IDENTITIES, TICKET_KEYS};
 use yunbase_base::call::{Failure, LoginType, ReadLevel};
 use yunbase_base::collections::SESSIONS;
+use yunbase_base::policy::callers::{USERS, WECHAT, declaration};
 use yunbase_base::policy::{INVOKE_PREFIX, Policy, names};
 use yunbase_base::system_store::Scope;
 use yunbase_cluster::node_report::Issue;
@@ -42,10 +43,20 @@ async fn issues(
         if let Some(library) = &exposure.context_loser {
             issues.push(of_context_loser(name, library));
         }
+        if policy.callers(name).is_some_and(|list| !list.admits(USERS)) {
+            continue;
+        }
+        // An invoke rule does not settle these two, because it does not apply to nested calls.
+        issues.extend(
+            exposure
+                .is_undeclared_receiver
+                .then(|| of_undeclared_receiver(name)),
+        );
+        issues.extend(exposure.is_open_by_mention.then(|| of_mention(name)));
         let is_indirect = exposure.serves_callback || !exposure.relays_to.is_empty();
         if is_indirect && doctor.enforcer.admits_any(scope, rule, &users).await? {
             issues.extend(exposure.serves_callback.then(|| of_callee(env, name)));
-            issues.extend(exposure.relays_to.first().map(|to| of_relay(env, name, to)));
+            issues.extend(exposure.relays_to.first().map(|to| of_relay(name, to)));
         }
         let is_default = !setting.starts_with(INVOKE_PREFIX);
         if let Some(handler) = exposure.handler
@@ -136,6 +147,27 @@ fn of_handler(env: &str, name: &str, handler: Handler) -> Issue {
     Issue::new(check, problem, fix).about(name)
 }
 
+fn of_undeclared_receiver(name: &str) -> Issue {
+    let problem = format!(
+        "a payment notice or a pushed message has reached `{name}`, which users can call too"
+    );
+    let fix = format!(
+        "list the function that calls it as its `callers` in yunbase.json, and deploy; add \"{USERS}\" only if it is safe for any user to call it"
+    );
+    Issue::new("callers_missing", problem, fix).about(name)
+}
+
+fn of_mention(name: &str) -> Issue {
+    let problem = format!(
+        "`{name}` receives WeChat's events, and is open to users only since its code mentions SOURCE, which does not show that it checks it"
+    );
+    let line = declaration(name, [WECHAT]);
+    let fix = format!(
+        "put {line} into `functions` of yunbase.json, with \"{USERS}\" if pages call it, and deploy"
+    );
+    Issue::new("source_only_mentioned", problem, fix).about(name)
+}
+
 fn of_callee(env: &str, name: &str) -> Issue {
     let problem = format!("users can call `{name}`, to which a payment callback hands work");
     let fix = format!(
@@ -144,12 +176,13 @@ fn of_callee(env: &str, name: &str) -> Issue {
     Issue::new("pay_callee_open", problem, fix).about(name)
 }
 
-fn of_relay(env: &str, name: &str, handler: &str) -> Issue {
+fn of_relay(name: &str, handler: &str) -> Issue {
     let problem = format!(
         "function `{name}` may pass a user's event to `{handler}`, which takes it for one from WeChat"
     );
     let fix = format!(
-        "make `{handler}` test SOURCE, or run `yunbase policy set strict_callbacks=true --env {env}`"
+        "put {} into `functions` of yunbase.json, with its other callers, and deploy",
+        declaration(handler, [WECHAT])
     );
     Issue::new("callback_relayed", problem, fix).about(name)
 }

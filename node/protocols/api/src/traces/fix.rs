@@ -4,7 +4,7 @@
 use yunbase_base::call::is_system;
 use yunbase_base::collections::FILES;
 use yunbase_base::error_code::ErrorCode;
-use yunbase_insight::traces::{CONNECT, FUNCTION};
+use yunbase_insight::traces::{CONDITION, CONNECT, FUNCTION};
 use yunbase_proto::Span;
 
 pub(super) const CREATE_COLLECTION: &str = "create_collection";
@@ -13,6 +13,8 @@ pub(super) const RULES: &str = "change_rules";
 pub(super) const FILE_RULES: &str = "change_file_rules";
 pub(super) const CHANGE_REQUEST: &str = "change_request";
 pub(super) const INVOKE_RULE: &str = "change_invoke_rule";
+pub(super) const DECLARE_CALLER: &str = "declare_caller";
+pub(super) const OPENID_OPTIONAL: &str = "declare_openid_optional";
 pub(super) const KEEP_CLOSED: &str = "keep_closed";
 pub(super) const ALLOW_HOST: &str = "allow_host";
 pub(super) const ALLOW_NETWORK: &str = "allow_network";
@@ -43,6 +45,11 @@ pub(super) fn cut_way_to_open(message: &mut String) {
     if let Some(end) = WAYS_TO_OPEN.iter().find_map(|way| message.find(way)) {
         message.truncate(end);
     }
+}
+
+/// The function whose list of callers would admit a refused call, and the entry that it lacks.
+pub(super) fn missing_caller(message: &str) -> Option<(&str, &str)> {
+    between(message, "among the `callers` of `", '`').zip(between(message, ", list \"", '"'))
 }
 
 fn between<'a>(text: &'a str, before: &str, after: char) -> Option<&'a str> {
@@ -86,6 +93,8 @@ fn of(span: &Span) -> Option<(&'static str, &str)> {
         {
             (KEEP_CLOSED, target)
         }
+        ErrorCode::PermissionDenied if span.action == CONDITION => (OPENID_OPTIONAL, target),
+        ErrorCode::PermissionDenied => (DECLARE_CALLER, missing_caller(message)?.0),
         // No deploy adds a built-in function of the vendor. The message has the remedy.
         ErrorCode::FunctionNotFound if !message.contains(" not supported") => {
             (DEPLOY_FUNCTION, target)

@@ -11,13 +11,15 @@ use yunbase_proto::{Refusal, Span};
 use super::fix;
 
 /// The fixes that are listed, in their order. Those that change nothing come last.
-pub(super) const LISTED: [&str; 11] = [
+pub(super) const LISTED: [&str; 13] = [
     fix::CREATE_COLLECTION,
     fix::DEPLOY_FUNCTION,
     fix::RULES,
     fix::FILE_RULES,
     fix::CHANGE_REQUEST,
     fix::INVOKE_RULE,
+    fix::DECLARE_CALLER,
+    fix::OPENID_OPTIONAL,
     fix::ALLOW_HOST,
     fix::ALLOW_NETWORK,
     fix::MAIL_PORT,

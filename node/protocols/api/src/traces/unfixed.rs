@@ -65,7 +65,18 @@ impl TraceService {
                 fix::RULES => has_same_rules && collections.contains(&span.subject),
                 fix::FILE_RULES => has_same_rules,
                 fix::CHANGE_REQUEST => collections.contains(&span.subject),
-                fix::KEEP_CLOSED => is_deployed,
+                fix::KEEP_CLOSED | fix::DECLARE_CALLER => {
+                    let is_listed =
+                        fix::missing_caller(&span.message).and_then(|(function, entry)| {
+                            Some(policy.callers(function)?.admits(entry))
+                        });
+                    is_deployed && is_listed != Some(true)
+                }
+                fix::OPENID_OPTIONAL => deployed.iter().any(|one| {
+                    one.name == span.subject
+                        && !one.is_openid_optional
+                        && one.created_at_ms <= span.started_at_ms
+                }),
                 fix::ALLOW_HOST | fix::MAIL_PORT => is_still_blocked(&deployed, &span),
                 fix::INVOKE_RULE => {
                     let Some(exposure) = exposure_of(&deployed, &span) else {
@@ -155,7 +166,7 @@ fn exposure_of<'a>(deployed: &'a [Deployed], span: &Span) -> Option<&'a Exposure
 }
 
 fn keep_closed_if_handler(span: &mut Span, exposure: &Exposure) {
-    if exposure.handler.is_some() || exposure.serves_callback {
+    if exposure.handler.is_some() || exposure.serves_callback || exposure.is_undeclared_receiver {
         fix::KEEP_CLOSED.clone_into(&mut span.fix);
         fix::cut_way_to_open(&mut span.message);
     }

@@ -89,6 +89,14 @@ impl<'a> Verified<'a> {
         &self.caller
     }
 
+    /// The function that makes the call, as its key states.
+    pub(crate) fn sender(&self, state: &GatewayState) -> Option<String> {
+        match &self.caller {
+            Caller::Administrator { key_id } => state.functions.as_ref()?.keys.function_of(key_id),
+            Caller::User(_) | Caller::System => None,
+        }
+    }
+
     /// A call of the live version, without an event. If a function makes it, it runs for that function's user.
     pub(crate) fn into_call(
         self,

@@ -11,7 +11,7 @@ use yunbase_auth::lease::Holder;
 use yunbase_base::call::{Caller, Failure, Retry};
 use yunbase_base::cluster::records::CLUSTER_ENV;
 use yunbase_base::error_code::ErrorCode;
-use yunbase_base::functions::call::{FunctionCall, Source};
+use yunbase_base::functions::call::{Arrival, FunctionCall, Source};
 use yunbase_base::system_store::Scope;
 use yunbase_files::caching::make_private;
 use yunbase_net::{head, own_cors};
@@ -37,6 +37,8 @@ const SANDBOX: &str = "sandbox allow-scripts allow-forms allow-popups allow-moda
 pub(crate) struct Resolved {
     /// Without an event.
     call: FunctionCall,
+    /// The function that makes the call.
+    sender: Option<String>,
     /// What the function sees.
     path: String,
     pub(crate) is_server: bool,
@@ -89,6 +91,7 @@ pub(crate) async fn resolve(
         (_, false) => Verified::stranger(callee),
     };
     Ok(Resolved {
+        sender: verified.sender(state),
         call: verified.into_call(state, Source::Http, address_of(parts))?,
         has_secret: bearer::has_secret(state, parts),
         path: route.record.event_path(&path),
@@ -165,7 +168,8 @@ impl Resolved {
             deadline: wait_longer(parts),
             ..self.call
         };
-        let answer = door(state)?.calls.call(call).await?;
+        let calls = &door(state)?.calls;
+        let answer = calls.call_from(self.sender, call, Arrival::now()).await?;
         let mut response = response(serde_json::from_slice(&answer.result).unwrap_or(Value::Null))?;
         if has_credentials {
             make_private(response.headers_mut());
@@ -191,6 +195,7 @@ impl Resolved {
             prefix: seen.strip_suffix(&self.path).unwrap_or(seen).to_owned(),
             target: with_query(self.path, parts.uri.query().unwrap_or_default()),
             call: self.call,
+            sender: self.sender,
         }
     }
 }

@@ -7,7 +7,7 @@ use futures::TryStreamExt as _;
 use serde::Deserialize;
 use yunbase_base::cluster::records::REVOKED_KEYS;
 use yunbase_base::policy::names::{FILES_URL, OUTSIDE_CALLS, TRIGGERS};
-use yunbase_base::policy::{Policy, PolicyRecord, SETTINGS};
+use yunbase_base::policy::{Compatibility, Policy, PolicyRecord, SETTINGS};
 use yunbase_base::state::{self, Backup, Copied, ERASURES, Home, State};
 use yunbase_proto::RestoreNote;
 use yunbase_protocol::proto::ReadChangesRequest;
@@ -186,6 +186,12 @@ impl Restore {
             return self.effects_on_cluster().await;
         }
         let (is_whole, is_new) = (!self.settings.is_empty(), self.plan.creates_environment);
+        // A node of an earlier release would store the declarations and ignore them.
+        let restored = Settings::decode(&self.settings).policy();
+        if restored.compatibility() != Compatibility::Unset || restored.lists().next().is_some() {
+            let level = self.cluster.history(target, &[]).await?.level;
+            restored.for_nodes_at(level).map_err(crate::Error::Unsafe)?;
+        }
         let mut is_paused = is_whole && (is_new || source != target);
         if !is_new {
             let settings = self.present_settings().await?;
@@ -345,7 +351,9 @@ impl Restore {
     }
 
     fn policy_changes(&self, present: &Policy) -> Vec<String> {
-        let restored = Settings::decode(&self.settings).policy();
+        let restored = Settings::decode(&self.settings)
+            .policy()
+            .with_lists_of(present);
         let overridden = present
             .overrides()
             .keys()

@@ -192,10 +192,12 @@ impl HttpFunctions for Calls {
         Box::pin(async move {
             let Forwarded {
                 call,
+                sender,
                 request,
                 slot,
             } = forwarded;
-            let (name, runnable) = (&call.function, self.admit(&scope_of(&call), &call).await?);
+            let resolved = self.admit(&scope_of(&call), &call, sender).await?;
+            let (name, runnable) = (&call.function, resolved.runnable);
             if !runnable.version.config.is_server() {
                 let message = format!(
                     "`{name}` is not an HTTP function; call it with callFunction, or deploy it with an scf_bootstrap script"

@@ -8,10 +8,9 @@ use yunbase_base::functions::call::{Arrival, FunctionAnswer, FunctionCall};
 use yunbase_base::system_store::Scope;
 use yunbase_functions::call::Observed;
 
-use super::{Calls, Incarnation, scope_of};
+use super::{Calls, Incarnation, Resolved, scope_of};
 use crate::fences::{Attempt, CallFence, TAKEOVER_WAIT};
 use crate::first_attempts::FEATURE_LEVEL;
-use crate::registry::Runnable;
 use crate::runs::{self, Claimed};
 
 impl Calls {
@@ -19,7 +18,7 @@ impl Calls {
         &self,
         scope: &Scope,
         call: &FunctionCall,
-        runnable: &Runnable,
+        resolved: &Resolved,
         arrival: &Arrival,
     ) -> Result<FunctionAnswer, Failure> {
         let parts = &self.0;
@@ -37,7 +36,7 @@ impl Calls {
                 if may_start {
                     let environment = Incarnation::of(&parts.map, &call.env);
                     let (outcome, observed) =
-                        self.run_attempt(call, runnable, arrival.at, fence).await;
+                        self.run_attempt(call, resolved, arrival.at, fence).await;
                     if (!observed.is_repeatable || first.is_awaited()) && environment.is_current() {
                         // The caller still gets the outcome, and repeats the call only if it loses the response too.
                         if let Err(failure) = Box::pin(parts.runs.keep(scope, call, &outcome)).await
@@ -65,7 +64,7 @@ impl Calls {
             }
             let fence = self.fence(call, claimed.attempt);
             // Its queries must see what an earlier attempt has written since this request arrived.
-            self.run_attempt(call, runnable, Instant::now(), fence)
+            self.run_attempt(call, resolved, Instant::now(), fence)
                 .await
                 .0
         };
@@ -83,11 +82,11 @@ impl Calls {
     async fn run_attempt(
         &self,
         call: &FunctionCall,
-        runnable: &Runnable,
+        resolved: &Resolved,
         arrived: Instant,
         fence: Option<Arc<CallFence>>,
     ) -> (Result<FunctionAnswer, Failure>, Observed) {
-        let running = std::pin::pin!(self.run(call, runnable, arrived, fence.as_ref()));
+        let running = std::pin::pin!(self.run(call, resolved, arrived, fence.as_ref()));
         match &fence {
             Some(fence) => self.0.fences.run(fence, running).await,
             None => running.await,

@@ -1,6 +1,6 @@
 //! Recognizes an event that imitates a payment notice or a pushed message.
 //!
-//! The worker's `authored.js` lists the same members.
+//! The worker's `legacy/authored.js` lists the same members.
 
 use std::collections::BTreeMap;
 
@@ -44,20 +44,22 @@ const DEPTH_MAX: u8 = 5;
 
 /// For each kind of event, a member by which a function could take this one for it.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(super) struct Shape {
+pub(crate) struct Shape {
     /// A status that may say that a payment or refund has ended.
-    pub(super) notice: Option<&'static str>,
+    pub(crate) notice: Option<&'static str>,
     /// A status with any value, beside an order number.
-    pub(super) status: Option<&'static str>,
+    pub(crate) status: Option<&'static str>,
     /// A member that says what a notice or a message is about.
-    pub(super) subject: Option<&'static str>,
+    pub(crate) subject: Option<&'static str>,
     /// It has a result code and an order number, spelled as only `cloudPay` spells them.
-    pub(super) is_full_notice: bool,
-    pub(super) message: Option<&'static str>,
+    pub(crate) is_full_notice: bool,
+    /// A result code or status may have a value that WeChat sends.
+    pub(crate) has_outcome: bool,
+    pub(crate) message: Option<&'static str>,
 }
 
 impl Shape {
-    pub(super) fn of(event: &[u8]) -> Self {
+    pub(crate) fn of(event: &[u8]) -> Self {
         let mut shape = Self::default();
         shape.read_json(&String::from_utf8_lossy(event), false, 0);
         shape
@@ -71,7 +73,7 @@ impl Shape {
             Some(b'{') => {
                 let members: BTreeMap<String, &RawValue> =
                     serde_json::from_str(json).unwrap_or_default();
-                self.note(|name| members.get(name).map(|value| may_be_success(value.get())));
+                self.note(|name| members.get(name).map(|value| Outcome::of(value.get())));
                 let may_be_base64 = members.contains_key("isBase64Encoded");
                 for inner in WRAPPERS.iter().filter_map(|name| members.get(*name)) {
                     self.read_json(inner.get(), may_be_base64, depth + 1);
@@ -102,13 +104,14 @@ impl Shape {
         let fields = form_urlencoded::parse(text.as_bytes()).filter(|(_, value)| !value.is_empty());
         let mut found = BTreeMap::new();
         for (name, value) in fields.filter(|(name, _)| known.iter().any(|one| name == one)) {
-            *found.entry(name).or_insert(false) |= may_be_success(&value);
+            let outcome = found.entry(name).or_insert(Outcome::Other);
+            *outcome = Outcome::of(&value).max(*outcome);
         }
         self.note(|name| found.get(name).copied());
     }
 
-    /// For each member that is present, `member` tells whether it [`may_be_success`].
-    fn note(&mut self, member: impl Fn(&str) -> Option<bool>) {
+    /// For each member that is present, `member` tells what its value may mean.
+    fn note(&mut self, member: impl Fn(&str) -> Option<Outcome>) {
         let has = |name: &str| member(name).is_some();
         let first = |names: &[&'static str]| names.iter().copied().find(|name| has(name));
         let has_order = first(&ORDER_NUMBERS).is_some();
@@ -116,7 +119,7 @@ impl Shape {
             names
                 .iter()
                 .copied()
-                .find(|name| member(name) == Some(true))
+                .find(|name| member(name) == Some(Outcome::Success))
         };
         let status = first(&RESULT_CODES).or(first(&STATUSES));
         let code = first(&RESULT_CODES).filter(|_| has_order);
@@ -130,13 +133,32 @@ impl Shape {
             .or(first(&ORDER_NUMBERS))
             .or(first(&[MEDIA_CHECK_ID]));
         self.is_full_notice |= code.is_some() && has("outTradeNo");
+        let mut statuses = RESULT_CODES.iter().chain(&STATUSES);
+        self.has_outcome |= statuses.any(|name| member(name) > Some(Outcome::Other));
         self.message = self.message.or(first(&MESSAGE_MEMBERS));
     }
 }
 
-/// JavaScript also takes `["SUCCESS"]` for that string, and escapes can spell it.
-fn may_be_success(value: &str) -> bool {
-    value.contains('\\') || value.to_uppercase().contains("SUCCESS")
+/// What a function may take the value of a status for.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Outcome {
+    Other,
+    Failure,
+    Success,
+}
+
+impl Outcome {
+    /// JavaScript also takes `["SUCCESS"]` for that string, and escapes can spell it.
+    fn of(value: &str) -> Self {
+        let value = value.to_uppercase();
+        if value.contains('\\') || value.contains("SUCCESS") {
+            Self::Success
+        } else if value.contains("FAIL") {
+            Self::Failure
+        } else {
+            Self::Other
+        }
+    }
 }
 
 #[cfg(test)]

@@ -48,10 +48,10 @@ async fn outcome(address: SocketAddr) -> Failure {
         endpoint.map_err(|error| error.to_string())
     };
     let others = PeerClient::new(1, map, Arc::new(endpoint));
-    let call = call();
+    let (call, context) = (call(), Context::default());
     let ran = timeout(
         Duration::from_secs(20),
-        others.run(&call, None, "no Node.js"),
+        others.run(&call, &context, "no Node.js"),
     );
     ran.await.expect("no call hangs").unwrap_err()
 }
@@ -91,7 +91,7 @@ async fn a_node_that_falls_silent_does_not_hold_a_call() {
 }
 
 #[test]
-fn a_nested_call_keeps_its_key_and_its_attempt() {
+fn a_nested_call_keeps_its_key_its_sender_and_its_attempt() {
     let caller = Caller::Administrator {
         key_id: "fn-key".into(),
     };
@@ -100,8 +100,13 @@ fn a_nested_call_keeps_its_key_and_its_attempt() {
         FunctionCall { caller, ..call() },
         Attempt { id, node, number },
     );
-    let (arrived, of) = forwarded(request_of(&call, Some(&attempt))).unwrap();
-    assert_eq!((arrived.caller, of.unwrap().id), (call.caller, attempt.id));
+    let context = Context::of(&call, Some(attempt.clone()), Some("pay".into()));
+    let (arrived, of) = forwarded(request_of(&call, &context)).unwrap();
+    assert_eq!(of.sender, context.sender);
+    assert_eq!(
+        (arrived.caller, of.attempt.unwrap().id),
+        (call.caller, attempt.id)
+    );
 }
 
 #[test]

@@ -98,6 +98,12 @@ impl Function {
         &self.local.settings.variables
     }
 
+    /// Its list of callers in the stored form, if its files have one.
+    #[doc(hidden)]
+    pub fn callers(&self) -> Option<&str> {
+        self.local.settings.callers.as_deref()
+    }
+
     /// Whether its `aclRule` admits no user.
     pub fn is_closed(&self) -> bool {
         self.local.settings.is_closed

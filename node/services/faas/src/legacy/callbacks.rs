@@ -9,9 +9,8 @@ use yunbase_base::error_code::ErrorCode;
 use yunbase_base::system_store::{Scope, record};
 use yunbase_docdb_core::op::FindOp;
 
-use super::{Handler, ORDERS};
+use super::{Handler, Mentions, Sign};
 use crate::calls::Parts;
-use crate::packages::{Mentions, Sign};
 use crate::record::{FUNCTIONS, FunctionRecord, VersionRecord};
 use crate::registry::Runnable;
 
@@ -50,7 +49,7 @@ impl Parts {
         version: &VersionRecord,
     ) -> Result<BTreeSet<String>, Failure> {
         if self.is_strict(scope) {
-            let code = self.packages.mentions(&scope.env, version).await?;
+            let code = self.mentions(&scope.env, version).await?;
             if takes_notices(&code)
                 && (!code.has(Sign::ReadsOpenid)
                     || code.has(Sign::AcceptsNotices)
@@ -68,7 +67,7 @@ impl Parts {
         scope: &Scope,
         version: &VersionRecord,
     ) -> Result<bool, Failure> {
-        let code = self.packages.mentions(&scope.env, version).await?;
+        let code = self.mentions(&scope.env, version).await?;
         Ok(!code.has(Sign::TestsPaySource)
             && self
                 .named_callbacks(scope)
@@ -83,7 +82,7 @@ impl Parts {
         scope: &Scope,
         version: &VersionRecord,
     ) -> Result<bool, Failure> {
-        if resembles_callback(&*self.packages.mentions(&scope.env, version).await?) {
+        if resembles_callback(&*self.mentions(&scope.env, version).await?) {
             return Ok(true);
         }
         let named = self.named_callbacks(scope).await?;
@@ -104,32 +103,22 @@ impl Parts {
         {
             return Ok(false);
         }
-        let code = self.packages.mentions(&scope.env, version).await?;
+        let code = self.mentions(&scope.env, version).await?;
         Ok(code.has(Sign::Writes) && !code.has(Sign::TestsPaySource))
     }
 
     /// The functions that `callbacks` and those of recent orders call, also through each other.
-    async fn callees(
+    pub(super) async fn callees(
         &self,
         scope: &Scope,
         mut callbacks: BTreeSet<String>,
     ) -> Result<Arc<BTreeSet<String>>, Failure> {
         let key = format!("{}/{}", scope.env, callbacks.len());
-        if let Some(names) = self.triggered.callees.get(&key) {
+        if let Some(names) = self.legacy.callees.get(&key) {
             return Ok(names);
         }
-        let find = FindOp {
-            filter: rawdoc! { "_id": { "$gt": "callback/", "$lt": "callback0" } },
-            ..FindOp::default()
-        };
+        callbacks.extend(self.registry.callbacks(scope).await?);
         let mut callers = Vec::new();
-        for callback in self.registry.documents(scope, ORDERS, find).await? {
-            let name = callback
-                .get_str("_id")
-                .unwrap_or_default()
-                .trim_start_matches("callback/");
-            callbacks.insert(name.to_owned());
-        }
         for name in &callbacks {
             if let Some(runnable) = self.find_live(scope, name).await?
                 && self.is_meant_as_callback(scope, &runnable.version).await?
@@ -139,24 +128,19 @@ impl Parts {
         }
         let mut names = BTreeSet::new();
         while let Some(caller) = callers.pop() {
-            for name in &self
-                .packages
-                .mentions(&scope.env, &caller.version)
-                .await?
-                .callees
-            {
+            for name in &self.mentions(&scope.env, &caller.version).await?.callees {
                 if names.insert(name.clone()) {
                     callers.extend(self.find_live(scope, name).await?);
                 }
             }
         }
         let names = Arc::new(names);
-        (self.triggered.callees).insert(key, names.clone());
+        (self.legacy.callees).insert(key, names.clone());
         Ok(names)
     }
 
     pub(super) async fn named_callbacks(&self, scope: &Scope) -> Result<Arc<Named>, Failure> {
-        if let Some(names) = self.triggered.named.get(&scope.env) {
+        if let Some(names) = self.legacy.named.get(&scope.env) {
             return Ok(names);
         }
         let mut names = Named::default();
@@ -166,14 +150,14 @@ impl Parts {
                 continue;
             };
             let version = &runnable.version;
-            let code = self.packages.mentions(&scope.env, version).await?;
+            let code = self.mentions(&scope.env, version).await?;
             let is_unmarked = version.config.is_server() || code.has(Sign::HasOwnTransport);
             names.writes_events |= is_unmarked && code.has(Sign::WritesEvents);
             names.lets_caller_choose |= code.lets_caller_choose;
             names.callbacks.extend(code.callbacks.iter().cloned());
         }
         let names = Arc::new(names);
-        (self.triggered.named).insert(scope.env.clone(), names.clone());
+        (self.legacy.named).insert(scope.env.clone(), names.clone());
         Ok(names)
     }
 

@@ -3,32 +3,39 @@
 //! The node cannot know whether a function has verified an event that it passes on. Where that matters, it refuses the call only
 //! with the policy setting `strict_callbacks`, and `doctor` warns otherwise.
 
-use yunbase_base::call::{Caller, Failure, Retry};
-use yunbase_base::error_code::ErrorCode;
+use yunbase_base::call::{Caller, Failure};
 use yunbase_base::functions::call::FunctionCall;
+use yunbase_base::policy::callers::USERS_ANY_EVENT;
 use yunbase_base::policy::names::STRICT_CALLBACKS;
 use yunbase_base::system_store::Scope;
 
 use super::callbacks::takes_notices;
-use super::shape::Shape;
-use super::{Handler, Protection, handlers_of};
+use super::origin::Origin;
+use super::{Handler, Protection, Sign};
+use crate::access::{Initiator, refusal};
 use crate::calls::Parts;
-use crate::identity::Origin;
-use crate::packages::Sign;
+use crate::handlers::Shape;
 use crate::record::VersionRecord;
 
-fn refusal(message: String) -> Failure {
-    Failure::new(ErrorCode::PermissionDenied, message, Retry::Never)
-}
-
-fn refusal_of_member(function: &str, handler: Handler, member: &str) -> Failure {
-    refusal(format!(
-        "`{function}` receives {}, so an event from a client must not have the member `{member}`; rename or omit it",
+fn refusal_of_member(
+    function: &str,
+    sender: Option<&str>,
+    handler: Handler,
+    member: &str,
+) -> Failure {
+    let problem = format!(
+        "`{function}` receives {}, so an event from a client must not have the member `{member}`",
         handler.events()
-    ))
+    );
+    refusal(&problem, function, sender.unwrap_or(USERS_ANY_EVENT))
 }
 
 impl Parts {
+    /// Whether a user, a visitor or a stranger may have written the event. Many functions pass on what they receive.
+    pub(crate) fn is_clients_event(&self, call: &FunctionCall) -> bool {
+        Origin::of(call) != Origin::Authored && self.identities.initiator(call) == Initiator::User
+    }
+
     pub(super) fn is_strict(&self, scope: &Scope) -> bool {
         let policy = self.map.policy(&scope.env);
         policy.is_some_and(|policy| policy.allows(STRICT_CALLBACKS))
@@ -55,8 +62,7 @@ impl Parts {
         call: &FunctionCall,
         version: &VersionRecord,
     ) -> Result<bool, Failure> {
-        let is_guarded =
-            self.identities.is_clients_event(call) && (call.depth == 0 || self.is_strict(scope));
+        let is_guarded = self.is_clients_event(call) && (call.depth == 0 || self.is_strict(scope));
         Ok(is_guarded
             && matches!(
                 self.protection_without_rule(scope, version).await?,
@@ -69,9 +75,10 @@ impl Parts {
         &self,
         scope: &Scope,
         call: &FunctionCall,
+        sender: Option<&str>,
         version: &VersionRecord,
     ) -> Result<(), Failure> {
-        if !self.identities.is_clients_event(call) {
+        if !self.is_clients_event(call) {
             return Ok(());
         }
         let (shape, function) = (Shape::of(&call.event), &version.function);
@@ -83,16 +90,21 @@ impl Parts {
             ) {
                 (None | Some((Handler::CodeSender, _)), _) => {}
                 (Some((handler, Protection::Status)), Some(member)) => {
-                    return Err(refusal_of_member(function, handler, member));
+                    return Err(refusal_of_member(function, sender, handler, member));
                 }
                 (Some((handler, protection)), _)
                     if protection == Protection::Closed
                         || (protection == Protection::ClosedCallee && is_routed) =>
                 {
-                    return Err(refusal(format!(
-                        "`{function}` cannot tell {} from other events, so a client cannot call it through another function; make it test SOURCE, or let the calling function verify the event and write it itself",
+                    let problem = format!(
+                        "`{function}` cannot tell {} from other events, so a client cannot call it through another function",
                         handler.events()
-                    )));
+                    );
+                    return Err(refusal(
+                        &problem,
+                        function,
+                        sender.unwrap_or(USERS_ANY_EVENT),
+                    ));
                 }
                 _ => {}
             }
@@ -104,13 +116,14 @@ impl Parts {
         if notice.is_none() && shape.message.is_none() {
             return Ok(());
         }
-        Box::pin(self.refuse_members(scope, call, version, Shape { notice, ..shape })).await
+        Box::pin(self.refuse_members(scope, call, sender, version, Shape { notice, ..shape })).await
     }
 
     async fn refuse_members(
         &self,
         scope: &Scope,
         call: &FunctionCall,
+        sender: Option<&str>,
         version: &VersionRecord,
         shape: Shape,
     ) -> Result<(), Failure> {
@@ -118,27 +131,34 @@ impl Parts {
         if Origin::of(call) == Origin::Unmarked && named.writes_events && !self.is_strict(scope) {
             return Ok(());
         }
-        let handlers = handlers_of(&self.registry, scope, function).await?;
+        let handlers = self.registry.handlers_of(scope, function).await?;
         if let Some(member) = shape.message.filter(|_| handlers.contains(&Handler::Push)) {
-            return Err(refusal_of_member(function, Handler::Push, member));
+            return Err(refusal_of_member(function, sender, Handler::Push, member));
         }
         let Some(member) = shape.notice else {
             return Ok(());
         };
-        let code = self.packages.mentions(&scope.env, version).await?;
+        let code = self.mentions(&scope.env, version).await?;
         // The app can have unpaid orders before the node has seen one.
-        let is_forged =
-            if handlers.contains(&Handler::Payment) || named.callbacks.contains(function) {
-                shape.is_full_notice
-                    || (!code.has(Sign::TestsPaySource)
-                        && self.is_meant_as_callback(scope, version).await?)
-            } else {
-                (shape.is_full_notice || self.is_strict(scope))
-                    && takes_notices(&code)
-                    && self.is_callee_of_callback(scope, version).await?
-            };
+        let is_forged = if handlers.contains(&Handler::Payment)
+            || named.callbacks.contains(function)
+        {
+            match code.has(Sign::TestsPaySource) {
+                true => shape.is_full_notice && (shape.has_outcome || self.is_strict(scope)),
+                false => shape.is_full_notice || self.is_meant_as_callback(scope, version).await?,
+            }
+        } else {
+            (shape.is_full_notice || self.is_strict(scope))
+                && takes_notices(&code)
+                && self.is_callee_of_callback(scope, version).await?
+        };
         match is_forged {
-            true => Err(refusal_of_member(function, Handler::Payment, member)),
+            true => Err(refusal_of_member(
+                function,
+                sender,
+                Handler::Payment,
+                member,
+            )),
             false => Ok(()),
         }
     }

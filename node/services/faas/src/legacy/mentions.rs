@@ -1,26 +1,21 @@
 //! Searches the text of a function's own code, without its dependencies, for what it uses.
 
 use std::collections::BTreeSet;
-use std::fs::{self, File};
-use std::io::{self, Read as _};
+use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, LazyLock};
 
 use regex_automata::meta::Regex;
-use regex_automata::util::syntax;
 use yunbase_base::call::Failure;
 
-use super::{Packages, failed, on_thread};
+use crate::calls::Parts;
+use crate::packages::text::{code_of, groups, pattern, source_files};
 use crate::record::VersionRecord;
 
 /// Packages whose results are remembered.
 pub(super) const PACKAGES_MAX: u64 = 10_000;
-/// Enough for a bundle that contains its dependencies.
-const FILE_BYTES_MAX: u64 = 16 << 20;
 /// Names of callbacks, and of called functions, that are remembered for one package.
 const NAMES_MAX: usize = 64;
-const SOURCE_EXTENSIONS: [&str; 5] = ["js", "cjs", "mjs", "ts", "py"];
-const DEPENDENCY_FOLDERS: [&str; 2] = ["node_modules", "site-packages"];
 
 /// Something that code does.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -136,15 +131,6 @@ static SIGNS: LazyLock<Vec<(Sign, Regex)>> = LazyLock::new(|| {
     patterns.map(|(sign, text)| (sign, pattern(&text))).into()
 });
 
-/// Libraries that run the callbacks of several calls in the async context of one.
-static CONTEXT_LOSER: LazyLock<Regex> = LazyLock::new(|| {
-    pattern(
-        r#"(?:require\s*\(|from)\s*['"`](bluebird|q|request-promise|when|rsvp|promise|es6-promise|lie|dataloader|p-queue)['"`/]"#,
-    )
-});
-/// Other packages return its promises, so it also counts as an indirect dependency.
-const BLUEBIRD: &str = "bluebird";
-
 /// A member or variable, and the string that is its value or its default.
 static STRING: LazyLock<Regex> = LazyLock::new(|| {
     pattern(r#"(\w+)['"]?\s*[:=]\s*(?:[\w.]+\s*(?:\|\||\?\?)\s*)?['"`]([\w-]{1,60})['"`]"#)
@@ -200,18 +186,6 @@ fn takes_callback_from_event(code: &str) -> bool {
     used.any(|name| taken.contains(name))
 }
 
-fn pattern(text: &str) -> Regex {
-    let ascii = syntax::Config::new().unicode(false).utf8(false);
-    let built = Regex::builder().syntax(ascii).build(text);
-    built.expect("the patterns are constant")
-}
-
-/// The first two groups of each match.
-fn groups<'t>(pattern: &'static Regex, text: &'t str) -> impl Iterator<Item = [&'t str; 2]> {
-    let matches = pattern.captures_iter(text);
-    matches.map(move |found| [1, 2].map(|at| found.get_group(at).map_or("", |span| &text[span])))
-}
-
 /// What a function's code mentions.
 #[derive(Debug, Default)]
 pub(crate) struct Mentions {
@@ -222,7 +196,6 @@ pub(crate) struct Mentions {
     pub(crate) lets_caller_choose: bool,
     /// The strings that may name a function that it calls.
     pub(crate) callees: BTreeSet<String>,
-    context_loser: Option<String>,
 }
 
 impl Mentions {
@@ -234,42 +207,33 @@ impl Mentions {
     #[cfg(test)]
     pub(crate) fn of(source: &str) -> Self {
         let package = tempfile::tempdir().unwrap();
-        fs::write(package.path().join("index.js"), source).unwrap();
+        std::fs::write(package.path().join("index.js"), source).unwrap();
         search(package.path()).unwrap()
     }
 }
 
-impl Packages {
+impl Parts {
     /// What the code of a version mentions.
-    pub(crate) async fn mentions(
+    pub(super) async fn mentions(
         &self,
         env: &str,
         version: &VersionRecord,
     ) -> Result<Arc<Mentions>, Failure> {
-        if let Some(known) = self.0.mentions.get(&version.digest) {
+        if let Some(known) = self.legacy.mentions.get(&version.digest) {
             return Ok(known);
         }
-        Box::pin(self.ready(env, version)).await?;
-        let folder = self.0.cache.folder.join(&version.digest);
-        let found = on_thread(move || search(&folder).map_err(|error| failed(&error))).await?;
-        let found = Arc::new(found);
-        self.0
-            .mentions
-            .insert(version.digest.clone(), found.clone());
+        let found = Arc::new(self.packages.search(env, version, search).await?);
+        (self.legacy.mentions).insert(version.digest.clone(), found.clone());
         Ok(found)
     }
 
-    /// A library with which the overlapping calls of `version` can run as each other's users.
-    pub(crate) async fn context_loser(
+    /// Whether the code of a version reads `userInfo.openId`.
+    pub(crate) async fn reads_id_in_event(
         &self,
         env: &str,
         version: &VersionRecord,
-    ) -> Result<Option<String>, Failure> {
-        // A server gets its user from each request.
-        if version.config.concurrency <= 1 || version.config.is_server() {
-            return Ok(None);
-        }
-        Ok(self.mentions(env, version).await?.context_loser.clone())
+    ) -> Result<bool, Failure> {
+        Ok(self.mentions(env, version).await?.has(Sign::ReadsIdInEvent))
     }
 }
 
@@ -283,9 +247,6 @@ fn search(package: &Path) -> io::Result<Mentions> {
         found
             .signs
             .extend(dispatches(&code).then_some(Sign::Dispatches));
-        if let Some([name, _]) = groups(&CONTEXT_LOSER, &code).next() {
-            found.context_loser = Some(name.to_owned());
-        }
         for [path, _] in groups(&CALLBACK_VARIABLE, &code).take(NAMES_MAX) {
             if !path.starts_with("event.") {
                 variables.extend(path.rsplit('.').next().map(str::to_owned));
@@ -304,9 +265,6 @@ fn search(package: &Path) -> io::Result<Mentions> {
         }
     }
     found.callees = callees(&files, found.has(Sign::ComputesCallee))?;
-    if fs::symlink_metadata(package.join("node_modules").join(BLUEBIRD)).is_ok() {
-        found.context_loser.get_or_insert_with(|| BLUEBIRD.into());
-    }
     Ok(found)
 }
 
@@ -328,37 +286,6 @@ fn callees(files: &[PathBuf], is_computed: bool) -> io::Result<BTreeSet<String>>
         }
     }
     Ok(names)
-}
-
-/// Links are not followed.
-fn source_files(package: &Path) -> io::Result<Vec<PathBuf>> {
-    let (mut files, mut folders) = (Vec::new(), vec![package.to_owned()]);
-    while let Some(folder) = folders.pop() {
-        for entry in fs::read_dir(folder)? {
-            let entry = entry?;
-            let (path, kind) = (entry.path(), entry.file_type()?);
-            let extension = path.extension().unwrap_or_default();
-            if kind.is_dir() && !DEPENDENCY_FOLDERS.iter().any(|name| path.ends_with(name)) {
-                folders.push(path);
-            } else if kind.is_file() && SOURCE_EXTENSIONS.iter().any(|known| extension == *known) {
-                files.push(path);
-            }
-        }
-    }
-    files.sort();
-    Ok(files)
-}
-
-/// The text of a file without the comments that begin a line. A check that is commented out protects nothing.
-fn code_of(file: &Path) -> io::Result<String> {
-    static COMMENT: LazyLock<Regex> =
-        LazyLock::new(|| pattern(r"(?m)^[ \t]*(?://.*|/\*(?s:.*?)\*/)"));
-    let mut bytes = Vec::new();
-    (File::open(file)?.take(FILE_BYTES_MAX)).read_to_end(&mut bytes)?;
-    let parts = COMMENT.split(&bytes);
-    Ok(parts
-        .map(|span| String::from_utf8_lossy(&bytes[span.range()]))
-        .collect())
 }
 
 #[cfg(test)]
@@ -447,26 +374,5 @@ mod tests {
                 "{source}"
             );
         }
-    }
-
-    #[test]
-    fn libraries_that_lose_the_context_are_found() {
-        for (source, expected) in [
-            (
-                "const rp = require('request-promise')",
-                Some("request-promise"),
-            ),
-            ("import Q from \"q\"", Some("q")),
-            ("require('request-promise-native'); require('qs')", None),
-            ("// 旧的 require('q')", None),
-        ] {
-            assert_eq!(Mentions::of(source).context_loser.as_deref(), expected);
-        }
-        let package = tempfile::tempdir().unwrap();
-        fs::create_dir_all(package.path().join("node_modules/bluebird")).unwrap();
-        assert_eq!(
-            search(package.path()).unwrap().context_loser.unwrap(),
-            BLUEBIRD
-        );
     }
 }

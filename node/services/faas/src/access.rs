@@ -1,0 +1,204 @@
+//! Decides who may call a function, and how far its event is trusted.
+//!
+//! A function declares that with its list of `callers`. This is the only module that sends a call to [`crate::legacy`], and it does
+//! so only below `compatibility` 0.6.
+
+mod declarations;
+mod exposure;
+mod receivers;
+mod rule;
+
+use std::time::Instant;
+
+use yunbase_base::call::{Failure, Retry};
+use yunbase_base::error_code::ErrorCode;
+use yunbase_base::functions::call::FunctionCall;
+use yunbase_base::policy::callers::{USERS, USERS_ANY_EVENT, WECHAT};
+use yunbase_base::policy::{Compatibility, INVOKE_DEFAULT, INVOKE_TRIGGERED, Policy};
+use yunbase_base::system_store::Scope;
+use yunbase_functions::Invocation;
+use yunbase_insight::traces::{CONDITION, USER_INFO};
+
+pub(crate) use self::declarations::DeployedFunctions;
+pub use self::exposure::Exposure;
+pub(crate) use self::receivers::Receivers;
+pub(crate) use self::rule::Initiator;
+use self::rule::{Link, Verdict};
+use crate::calls::{Parts, Resolved, is_client, scope_of};
+use crate::handlers::Handler;
+use crate::identity::is_openid_optional;
+use crate::record::{LogRecord, VersionRecord};
+use crate::registry::worker_prefix;
+
+/// Tells the worker that a user calls a handler, so that the members of WeChat's events are undefined; see `openid.js`.
+const WITHOUT_NOTICE: &str = "YUNBASE_CALL_WITHOUT_NOTICE";
+/// The remedy in the worker's error for an undefined condition.
+const OPENID_REMEDY: &str = "set the variable OPENID_OPTIONAL to true";
+
+/// Whether the source text of `function` decides who may call it.
+fn is_guarded_by_source(policy: &Policy, function: &str) -> bool {
+    policy.compatibility() < Compatibility::V0_6 && policy.callers(function).is_none()
+}
+
+fn denied(message: String) -> Failure {
+    Failure::new(ErrorCode::PermissionDenied, message, Retry::Never)
+}
+
+/// A refusal that names the `entry` with which the list of `function` would admit the call. `doctor` reads that entry.
+pub(crate) fn refusal(problem: &str, function: &str, entry: &str) -> Failure {
+    let condition = match entry {
+        USERS => "it is safe for any user to call it".to_owned(),
+        USERS_ANY_EVENT => "it checks SOURCE itself, or never acts on such an event".to_owned(),
+        sender => format!("`{sender}` does not pass on a user's data as the event"),
+    };
+    denied(format!(
+        "{problem}; if {condition}, list \"{entry}\" among the `callers` of `{function}` in yunbase.json"
+    ))
+}
+
+impl Parts {
+    /// `None` if the function [`is_guarded_by_source`].
+    fn verdict(
+        &self,
+        policy: &Policy,
+        call: &FunctionCall,
+        sender: Option<&str>,
+    ) -> Option<Verdict> {
+        (!is_guarded_by_source(policy, &call.function)).then(|| {
+            let link = Link {
+                initiator: self.identities.initiator(call),
+                is_nested: call.depth > 0,
+                sender,
+            };
+            Verdict::of(link, policy.callers(&call.function))
+        })
+    }
+
+    /// Applies the list of callers, the invoke rule and the quotas, and refuses a forged event.
+    pub(crate) async fn check_access(
+        &self,
+        scope: &Scope,
+        call: &FunctionCall,
+        resolved: &Resolved,
+    ) -> Result<(), Failure> {
+        let (version, sender) = (&resolved.runnable.version, resolved.sender.as_deref());
+        let (function, policy) = (
+            &call.function,
+            self.map.policy(&call.env).unwrap_or_default(),
+        );
+        let verdict = self.verdict(&policy, call, sender);
+        if verdict == Some(Verdict::Refused) {
+            let caller = sender.map_or("users".to_owned(), |name| format!("`{name}`"));
+            let problem = format!("`{function}` does not accept calls from {caller}");
+            return Err(refusal(&problem, function, sender.unwrap_or(USERS)));
+        }
+        if let Some(admission) = self.admission.get() {
+            let is_triggered = version.config.has_triggers()
+                || (is_client(call) && self.closed_as(scope, &policy, version).await?.is_some());
+            admission.admit_call(call, is_triggered).await?;
+        }
+        let Some(verdict) = verdict else {
+            return self.refuse_forgery(scope, call, sender, version).await;
+        };
+        verdict.forbidden_member(&call.event).map_or(Ok(()), |member| {
+            let problem = format!(
+                "an event from a client must not have the member `{member}`, because `{function}` could take it for WeChat's"
+            );
+            Err(refusal(&problem, function, sender.unwrap_or(USERS_ANY_EVENT)))
+        })
+    }
+
+    /// The role for which `version` has the invoke rule of triggered functions instead of the default one.
+    pub(crate) async fn closed_as(
+        &self,
+        scope: &Scope,
+        policy: &Policy,
+        version: &VersionRecord,
+    ) -> Result<Option<Handler>, Failure> {
+        let function = &version.function;
+        if policy.allows(INVOKE_TRIGGERED)
+            || policy.invoke_rule(function, false).0 != INVOKE_DEFAULT
+        {
+            return Ok(None);
+        }
+        if is_guarded_by_source(policy, function) {
+            return self.closed_by_source(scope, version).await;
+        }
+        let key = worker_prefix(&scope.env, function);
+        let sends_codes = match self.code_senders.get(&key) {
+            Some(known) => known,
+            None => {
+                let found = Box::pin(self.registry.sends_codes(scope, function)).await?;
+                self.code_senders.insert(key, found);
+                found
+            }
+        };
+        Ok(sends_codes.then_some(Handler::CodeSender))
+    }
+
+    /// What a worker is given for an admitted call, with as much of the event's `userInfo` as its author is trusted with.
+    pub(crate) async fn invocation(
+        &self,
+        call: &FunctionCall,
+        resolved: &Resolved,
+        deadline: Instant,
+    ) -> Result<Invocation, Failure> {
+        let (runnable, sender) = (&*resolved.runnable, resolved.sender.as_deref());
+        let (function, policy) = (
+            &call.function,
+            self.map.policy(&call.env).unwrap_or_default(),
+        );
+        let (is_trusted, without_notice) = match self.verdict(&policy, call, sender) {
+            Some(verdict) => {
+                // The branch for failed payments would close every order whose number equals `undefined`.
+                let lacks_notice = verdict == Verdict::NoImitation
+                    && policy
+                        .callers(function)
+                        .is_some_and(|list| list.admits(WECHAT));
+                (
+                    verdict == Verdict::Trusted,
+                    lacks_notice.then_some("writes"),
+                )
+            }
+            None => {
+                let lacks_notice = self
+                    .lacks_subject(&scope_of(call), call, &runnable.version)
+                    .await?;
+                (!self.is_clients_event(call), lacks_notice.then_some("true"))
+            }
+        };
+        let is_older = runnable.compatibility < Compatibility::V0_6;
+        let is_optional = is_openid_optional(&runnable.worker.environment);
+        let keeps_claim = is_trusted || (is_older && is_optional && call.depth > 0);
+        let wraps_info = async {
+            Ok(!is_older
+                || (!is_optional && self.reads_id_in_event(&call.env, &runnable.version).await?))
+        };
+        let built = (self.identities).invocation(call, runnable, keeps_claim, wraps_info, deadline);
+        let (mut invocation, has_lost_claim) = built.await?;
+        if let Some(sender) = sender.filter(|_| has_lost_claim) {
+            let problem = "`openId` and `appId` were removed from `userInfo`, because a user may have chosen them";
+            self.trace_refusal(call, USER_INFO, &refusal(problem, function, sender));
+        }
+        (invocation.identity)
+            .extend(without_notice.map(|value| (WITHOUT_NOTICE, value.to_owned())));
+        Ok(invocation)
+    }
+
+    /// Lets `doctor` name a function whose undefined condition was refused. The function may have caught and logged the error.
+    pub(crate) fn trace_undefined_condition(&self, call: &FunctionCall, record: &LogRecord) {
+        let lines = record.lines.iter().map(|line| &line.text);
+        if lines
+            .chain([&record.message])
+            .any(|text| text.contains(OPENID_REMEDY))
+        {
+            let message = "a database condition was undefined in a call without an OPENID";
+            self.trace_refusal(call, CONDITION, &denied(message.to_owned()));
+        }
+    }
+
+    fn trace_refusal(&self, call: &FunctionCall, action: &str, failure: &Failure) {
+        let (traces, what) = (&self.recorder.traces, (action, call.function.as_str()));
+        traces.add_refusal(&call.env, &call.caller, &call.request_id, what, failure);
+    }
+}
