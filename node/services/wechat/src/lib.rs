@@ -1,8 +1,8 @@
 //! WeChat's server APIs and WeChat Pay, called with the app's own credentials: `cloud.openapi`, open data and `cloudPay`.
 //!
 //! The gateway authenticates a caller and passes its request to [`Wechat`]. Configuration, orders and notices are
-//! documents in system collections; memory holds only access tokens and a count of unverified requests. This crate must
-//! never log or return a secret or a token.
+//! documents in system collections; memory holds only access tokens, refunds in progress and a count of unverified requests.
+//! This crate must never log or return a secret or a token.
 //!
 //! | modules | purpose |
 //! |---|---|
@@ -47,6 +47,7 @@ use yunbase_base::system_store::{Scope, SystemStore};
 use yunbase_insight::Recorder;
 
 pub use self::error::{Error, Result};
+use self::pay::batches::Batches;
 use self::pay::bills::DOWNLOADS_MAX;
 pub use self::pay::job::deliver_notices;
 pub use self::pay::notices::notice_routes;
@@ -123,6 +124,7 @@ pub struct Wechat {
     downloads: Semaphore,
     recorder: Option<Arc<Recorder>>,
     unverified: Unverified,
+    refund_batches: Batches,
     /// Logs an unusable `public_url` with the first order only.
     url_warning: Once,
 }
@@ -147,6 +149,7 @@ impl Wechat {
             downloads: Semaphore::new(DOWNLOADS_MAX),
             recorder: None,
             unverified: Unverified::default(),
+            refund_batches: Batches::default(),
             url_warning: Once::new(),
         })
     }
@@ -170,15 +173,17 @@ impl Wechat {
         Box::pin(self.open_api(context, name, permitted, request))
     }
 
-    /// The action `wx.wxPayApi`: takes JSON, and returns JSON or the file of a bill.
+    /// The action `wx.wxPayApi`: takes JSON, and returns JSON or the file of a bill. `call` identifies the function call
+    /// that makes the request.
     pub fn pay_action<'a>(
         &'a self,
         context: &'a Context,
+        call: Option<&'a str>,
         name: &'a str,
         options: &'a [u8],
         request: &'a [u8],
     ) -> BoxFuture<'a, Result<Bytes>> {
-        Box::pin(self.pay(context, name, options, request))
+        Box::pin(self.pay(context, call, name, options, request))
     }
 
     /// Returns the JSON object `event` with the cloud IDs in its members `names` replaced by their open data.
@@ -189,6 +194,13 @@ impl Wechat {
         event: &'a [u8],
     ) -> BoxFuture<'a, Result<Bytes>> {
         Box::pin(self.replace_cloud_ids(context, names, event))
+    }
+
+    /// Refuses to name `function` for new notices or messages unless its callers admit WeChat. Deliveries are never checked.
+    fn check_receiver(&self, context: &Context, function: &str) -> Result<()> {
+        let policy = self.map.policy(&context.env);
+        let checked = policy.map_or(Ok(()), |policy| policy.check_receiver(function));
+        checked.map_err(Error::NotConfigured)
     }
 
     fn store(&self, context: &Context) -> (SystemStore, Scope) {

@@ -5,6 +5,7 @@
 //! `outcome_unknown`. Missing configuration and a missing response are errors.
 
 mod arguments;
+pub(crate) mod batches;
 pub(crate) mod bills;
 mod client;
 mod delivery;
@@ -30,7 +31,7 @@ use serde_json::json;
 use self::arguments::Arguments;
 use self::client::Client;
 use crate::error::{Error, Result, excerpt};
-use crate::records::{Kind, OrderKey};
+use crate::records::Kind;
 use crate::wire::{self, PayOptions};
 use crate::{Context, Wechat};
 
@@ -69,12 +70,13 @@ impl Wechat {
     pub(crate) async fn pay(
         &self,
         context: &Context,
+        call: Option<&str>,
         name: &str,
         options: &[u8],
         request: &[u8],
     ) -> Result<Bytes> {
         let method = Method::parse(name)?;
-        match self.call_pay(context, method, options, request).await {
+        match self.call_pay(context, call, method, options, request).await {
             Err(Error::Argument(message)) => Ok(results::malformed(&message).to_string().into()),
             outcome => outcome,
         }
@@ -83,6 +85,7 @@ impl Wechat {
     async fn call_pay(
         &self,
         context: &Context,
+        call: Option<&str>,
         method: Method,
         options: &[u8],
         request: &[u8],
@@ -101,7 +104,7 @@ impl Wechat {
             Method::UnifiedOrder => self.place_order(context, &client, &arguments).await,
             Method::QueryOrder => query_order(&client, &arguments).await,
             Method::CloseOrder => close_order(&client, &arguments).await,
-            Method::Refund => self.refund(context, &client, &arguments).await,
+            Method::Refund => self.refund(context, call, &client, &arguments).await,
             Method::QueryRefund => self.query_refund(context, &client, &arguments).await,
             Method::DownloadBill => return self.download_bill(context, &client, &arguments).await,
         };
@@ -140,7 +143,8 @@ impl Wechat {
         let body = arguments.order(appid, mch_id, context.openid(), &notify_url)?;
         let (number, fen) = (arguments.name("out_trade_no")?, arguments.fen("total_fee")?);
         let key = client.order_key(Kind::Payment, number, fen);
-        self.expect_notice(context, &key, arguments).await?;
+        let function = self.receiver(context, arguments)?;
+        self.record_order(context, &key, function).await?;
         let reply = client
             .post_idempotent("/v3/pay/transactions/jsapi", &body)
             .await?;
@@ -157,13 +161,8 @@ impl Wechat {
         Ok(Ok(members))
     }
 
-    /// Stores which function receives the notice about the order `key`.
-    async fn expect_notice(
-        &self,
-        context: &Context,
-        key: &OrderKey,
-        arguments: &Arguments,
-    ) -> Result<()> {
+    /// The function that an order or a refund names for its notice.
+    fn receiver(&self, context: &Context, arguments: &Arguments) -> Result<String> {
         let env = &context.env;
         // A key for one environment must not cause calls in another.
         if let Some(named) = arguments.text("env_id")?
@@ -176,7 +175,8 @@ impl Wechat {
             )));
         }
         let function = arguments.name("function_name")?;
-        self.record_order(context, key, function).await
+        self.check_receiver(context, &function)?;
+        Ok(function)
     }
 
     fn require_notify_url(&self, context: &Context) -> Result<String> {

@@ -3,6 +3,8 @@
 //! A request is stored as unanswered before it is sent. It stays so until the app gets the refund in a result or accepts its
 //! notice; a lookup does not change that. An interrupted request therefore errs towards a refusal.
 
+use std::time::Duration;
+
 use bson::doc;
 
 use super::arguments::Arguments;
@@ -16,22 +18,30 @@ use crate::{Context, Wechat};
 
 /// Covers a retry by hand on the next morning. A later request is taken for a further refund.
 const RETRY_MS_MAX: i64 = 86_400_000;
+/// A concurrent request withdraws with three writes. It gets a second, because a function has three by default.
+const WITHDRAWAL_POLLS_MAX: u32 = 50;
+const WITHDRAWAL_PAUSE: Duration = Duration::from_millis(20);
+
+/// A refund that keeps equal ones from being sent.
+pub(super) struct Unanswered {
+    pub(super) number: String,
+    is_made: bool,
+}
 
 impl Wechat {
-    /// The refusal of the refund `key`, if an unanswered one of the same order and amount was or may have been made.
-    pub(super) async fn check_duplicate(
+    /// The unanswered refunds of the same order and amount, of which the refund `key` could be a duplicate.
+    pub(super) async fn unanswered_like(
         &self,
         context: &Context,
-        client: &Client<'_>,
         key: &OrderKey,
         arguments: &Arguments,
-    ) -> Result<Option<Refusal>> {
+    ) -> Result<Vec<RefundNumbers>> {
         let (id, now_ms) = (RefundNumbers::id_of(key), self.clock.now_unix_ms());
         let own: Option<RefundNumbers> = self.collection(context, REFUNDS).get(&id).await?;
         // Repeating a refund that WeChat Pay has made pays nothing. Any other stored request may itself be a duplicate,
         // whose node died before it could refuse it.
         if own.is_some_and(|own| !own.refund_id.is_empty() || own.unanswered_at_ms.is_none()) {
-            return Ok(None);
+            return Ok(Vec::new());
         }
         let filter = doc! {
             "mch_id": &key.mch_id,
@@ -43,6 +53,16 @@ impl Wechat {
         let numbers = (out_trade_no.as_deref(), transaction_id.as_deref());
         let mut others = self.find_refunds(context, numbers, filter).await?;
         others.retain(|other| other.id != id);
+        Ok(others)
+    }
+
+    /// The first of `others` that was or may have been made.
+    pub(super) async fn find_possibly_made(
+        &self,
+        client: &Client<'_>,
+        others: &[RefundNumbers],
+    ) -> Option<Unanswered> {
+        let now_ms = self.clock.now_unix_ms();
         for other in others {
             let may_arrive =
                 (other.unanswered_at_ms).is_some_and(|ms| now_ms - ms < ARRIVAL_MS_MAX);
@@ -53,7 +73,40 @@ impl Wechat {
                 Ok(Err(refusal)) if refusal.is_not_found() && !may_arrive => continue,
                 _ => !other.refund_id.is_empty(),
             };
-            return Ok(Some(refusal(key, &other.out_refund_no, is_made)));
+            let number = other.out_refund_no.clone();
+            return Some(Unanswered { number, is_made });
+        }
+        None
+    }
+
+    /// A request that was stored after `known` was read, and takes precedence over the stored request `key`.
+    ///
+    /// Of two concurrent requests, at least one finds the other. If both do, the higher number withdraws. The lower one proceeds
+    /// only once the other's record is gone, because it cannot know whether it was found.
+    pub(super) async fn find_concurrent(
+        &self,
+        context: &Context,
+        key: &OrderKey,
+        arguments: &Arguments,
+        known: &[RefundNumbers],
+    ) -> Result<Option<Unanswered>> {
+        let mut others = self.unanswered_like(context, key, arguments).await?;
+        others.retain(|other| {
+            !(known.iter())
+                .any(|one| one.id == other.id && one.unanswered_at_ms == other.unanswered_at_ms)
+        });
+        let (refunds, mut polls) = (self.collection(context, REFUNDS), 0);
+        // In ascending order, so a request that must withdraw does not wait first.
+        for mut stored in others.into_iter().map(Some) {
+            while let Some(other) = stored {
+                let (number, is_made) = (other.out_refund_no, !other.refund_id.is_empty());
+                if is_made || number < key.number || polls == WITHDRAWAL_POLLS_MAX {
+                    return Ok(Some(Unanswered { number, is_made }));
+                }
+                polls += 1;
+                tokio::time::sleep(WITHDRAWAL_PAUSE).await;
+                stored = refunds.get(&other.id).await?;
+            }
         }
         Ok(None)
     }
@@ -73,17 +126,19 @@ impl Wechat {
     }
 }
 
-fn refusal(key: &OrderKey, earlier: &str, is_made: bool) -> Refusal {
-    let (number, fen) = (&key.number, key.fen);
-    let outcome = match is_made {
-        true => "was made, but the app has not received its result",
-        false => "is in progress or still has an unknown outcome",
-    };
-    Refusal {
-        code: "DUPLICATE_REFUND".to_owned(),
-        message: format!(
-            "the refund `{number}` was not sent, because the refund `{earlier}` of {fen} fen for the same order {outcome}; repeat or query the `outRefundNo` `{earlier}`, and once that succeeds a further refund is accepted"
-        ),
-        is_definite: true,
+impl Unanswered {
+    pub(super) fn refusal(&self, key: &OrderKey) -> Refusal {
+        let (earlier, number, fen) = (&self.number, &key.number, key.fen);
+        let outcome = match self.is_made {
+            true => "was made, but the app has not received its result",
+            false => "is in progress or still has an unknown outcome",
+        };
+        Refusal {
+            code: "DUPLICATE_REFUND".to_owned(),
+            message: format!(
+                "the refund `{number}` was not sent, because the refund `{earlier}` of {fen} fen for the same order {outcome}; repeat or query the `outRefundNo` `{earlier}`, and once that succeeds a further refund is accepted"
+            ),
+            is_definite: true,
+        }
     }
 }

@@ -2,6 +2,7 @@
 //! which numbers belong to an order. The state of a refund always comes from WeChat Pay.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bson::{Document, doc};
@@ -11,6 +12,7 @@ use yunbase_base::call::ReadLevel;
 
 use super::Outcome;
 use super::arguments::Arguments;
+use super::batches::BatchKey;
 use super::client::Client;
 use super::results::{self, Refusal};
 use crate::error::Error;
@@ -44,6 +46,7 @@ impl Wechat {
     pub(super) async fn refund(
         &self,
         context: &Context,
+        call: Option<&str>,
         client: &Client<'_>,
         arguments: &Arguments,
     ) -> Outcome {
@@ -57,23 +60,37 @@ impl Wechat {
             arguments.name("out_refund_no")?,
             arguments.fen("refund_fee")?,
         );
+        let receiver = notify_url
+            .map(|_| self.receiver(context, arguments))
+            .transpose()?;
+        let order = arguments.name(arguments.order_key()?)?;
+        let batch = call.map_or_else(Arc::default, |call| {
+            let (call, fen) = (call.to_owned(), key.fen);
+            let now_ms = self.clock.now_unix_ms();
+            self.refund_batches
+                .join(BatchKey { call, order, fen }, now_ms)
+        });
+        let mut blocker = batch.lock().await;
+        if let Some(earlier) = blocker.as_ref().filter(|one| one.number != key.number) {
+            return Ok(Err(earlier.refusal(&key)));
+        }
         // A request that cannot be sent must not be recorded as one with an unknown outcome.
         self.check_outside_call(context, "WeChat Pay")?;
-        let check = || Box::pin(self.check_duplicate(context, client, &key, arguments));
-        if let Some(refusal) = check().await? {
-            return Ok(Err(refusal));
+        let known = self.unanswered_like(context, &key, arguments).await?;
+        if let Some(earlier) = Box::pin(self.find_possibly_made(client, &known)).await {
+            return Ok(Err(blocker.insert(earlier).refusal(&key)));
         }
-        let is_followed = notify_url.is_some() || self.map.lifecycle().level() >= FEATURE_LEVEL;
-        if notify_url.is_some() {
-            self.expect_notice(context, &key, arguments).await?;
+        let is_followed = receiver.is_some() || self.map.lifecycle().level() >= FEATURE_LEVEL;
+        if let Some(function) = receiver {
+            self.record_order(context, &key, function).await?;
         } else if is_followed {
             self.schedule_lookup(context, &key).await?;
         }
         // Stored first, because a function is most likely to query a refund whose response was lost.
-        let is_new = self.record_request(context, &key, arguments).await?;
-        // Concurrent requests can both pass the first check. The one that was stored later now finds the other.
-        let reply = match check().await? {
-            Some(refusal) => Err(refusal),
+        let created_ms = self.record_request(context, &key, arguments).await?;
+        *blocker = Box::pin(self.find_concurrent(context, &key, arguments, &known)).await?;
+        let reply = match &*blocker {
+            Some(other) => Err(other.refusal(&key)),
             None => Box::pin(request_refund(client, &body, context.deadline)).await?,
         };
         if is_followed {
@@ -81,7 +98,13 @@ impl Wechat {
         }
         let recorded = match &reply {
             Ok(refund) => Box::pin(self.record_acceptance(context, &key, refund)).await,
-            Err(refusal) if refusal.is_definite && is_new => {
+            Err(_) if blocker.is_some() && created_ms.is_some() => {
+                // A simultaneous request with the same number may have been sent.
+                let unrepeated = doc! { "_id": RefundNumbers::id_of(&key), "refund_id": "", "unanswered_at_ms": created_ms };
+                let refunds = self.collection(context, REFUNDS);
+                refunds.remove(unrepeated).await.map(drop)
+            }
+            Err(refusal) if refusal.is_definite && created_ms.is_some() => {
                 self.forget_refund(context, &key).await
             }
             Err(_) => Ok(()),
@@ -97,13 +120,13 @@ impl Wechat {
         Ok(reply.map(|refund| results::refund(&refund)))
     }
 
-    /// Stores a request that is about to be sent, and returns whether its number is new. An answered refund stays answered.
+    /// Stores a request that is about to be sent, and returns its time if its number is new. An answered refund stays answered.
     async fn record_request(
         &self,
         context: &Context,
         key: &OrderKey,
         arguments: &Arguments,
-    ) -> crate::Result<bool> {
+    ) -> crate::Result<Option<i64>> {
         let (refunds, now_ms) = (self.collection(context, REFUNDS), self.clock.now_unix_ms());
         // The request itself has only one of the order's numbers.
         let numbers = json!({
@@ -113,12 +136,17 @@ impl Wechat {
         let mut requested = RefundNumbers::of(key, &numbers, now_ms);
         requested.unanswered_at_ms = Some(now_ms);
         if refunds.insert(&requested).await? {
-            return Ok(true);
+            return Ok(Some(now_ms));
         }
         let unanswered = doc! { "_id": &requested.id, "unanswered_at_ms": { "$exists": true } };
-        let update = doc! { "$set": { "unanswered_at_ms": now_ms } };
-        refunds.update(unanswered, update).await?;
-        Ok(false)
+        // The time changes even within a millisecond, so that concurrent requests notice the repetition.
+        for update in [
+            doc! { "$inc": { "unanswered_at_ms": 1 } },
+            doc! { "$max": { "unanswered_at_ms": now_ms } },
+        ] {
+            refunds.update(unanswered.clone(), update).await?;
+        }
+        Ok(None)
     }
 
     async fn record_acceptance(

@@ -4,6 +4,7 @@ mod duplicates;
 mod holds;
 mod lookups;
 mod push;
+mod receivers;
 mod refusals;
 mod restores;
 
@@ -30,7 +31,7 @@ use yunbase_protocol::proto::SetPayMerchantRequest;
 use super::keys::SigningKey;
 use super::*;
 use crate::Dependencies;
-use crate::records::{ABANDONED_MS, MERCHANTS, NOTICES, Notice};
+use crate::records::{ABANDONED_MS, MERCHANTS, NOTICES, Notice, OrderKey};
 
 const API_V3_KEY: &str = "0123456789abcdef0123456789abcdef";
 const DAY_MS: i64 = 86_400_000;

@@ -157,6 +157,9 @@ impl Wechat {
             updated_at_ms: self.clock.now_unix_ms(),
         };
         record.set_routes(routes)?;
+        for function in record.routes.values() {
+            self.check_receiver(context, function)?;
+        }
         self.put(context, PUSH_APPS, &record.appid, &record).await
     }
 

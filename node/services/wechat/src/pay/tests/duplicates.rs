@@ -2,6 +2,8 @@
 
 use bson::doc;
 use futures::FutureExt as _;
+use yunbase_base::call::{Call, CallFuture, Execute};
+use yunbase_base::system_store::SystemStore;
 
 use super::holds::ACCEPT;
 use super::*;
@@ -28,10 +30,50 @@ fn refund(number: &str, status: &str) -> Value {
     })
 }
 
+/// Yields before each operation, so that joined requests advance in step.
+struct Interleaved(Arc<Fixture>);
+
+impl Execute for Interleaved {
+    fn execute(&self, call: Call) -> CallFuture {
+        let database = self.0.clone();
+        Box::pin(async move {
+            tokio::task::yield_now().await;
+            database.execute(call).await
+        })
+    }
+}
+
 impl Shop {
+    async fn interleaved() -> Self {
+        let mut shop = Self::upgraded().await;
+        // This creates the collections, which would put one request behind the others.
+        shop.respond(200, refund("r0", "PROCESSING"));
+        shop.assert_sent(&request("r0")).await;
+        shop.upstream.lock().posts = 0;
+        let execute = Arc::new(Interleaved(shop.database.clone()));
+        let store = SystemStore::new(execute, Duration::ZERO, Arc::new(crate::records::layout));
+        Arc::get_mut(&mut shop.wechat).unwrap().store = store;
+        shop
+    }
+
     async fn call(&self, method: &str, arguments: &Value) -> Value {
+        self.call_in("call", method, arguments).await
+    }
+
+    /// Requests refunds at once, each given by its call and its number. Returns the numbers that succeeded.
+    async fn refund_together<'a>(&self, refunds: &[(&str, &'a str)]) -> Vec<&'a str> {
+        let results = refunds.iter().map(|&(call, number)| async move {
+            let result = self.call_in(call, "refund", &request(number)).await;
+            (result["result_code"] == "SUCCESS").then_some(number)
+        });
+        let results = futures::future::join_all(results).await;
+        results.into_iter().flatten().collect()
+    }
+
+    async fn call_in(&self, call: &str, method: &str, arguments: &Value) -> Value {
         let (context, arguments) = (context(ENV), arguments.to_string());
-        let result = (self.wechat).pay_action(&context, method, b"", arguments.as_bytes());
+        let result =
+            (self.wechat).pay_action(&context, Some(call), method, b"", arguments.as_bytes());
         serde_json::from_slice(&result.await.unwrap()).unwrap()
     }
 
@@ -201,8 +243,8 @@ async fn only_one_of_two_concurrent_retries_is_sent() {
     shop.respond_not_found();
     let limited = json!({ "code": "FREQUENCY_LIMITED" });
     shop.upstream.lock().post_response = Some((StatusCode::TOO_MANY_REQUESTS, limited));
-    let (before, retries) = (shop.posts(), [request("r2"), request("r3")]);
-    futures::future::join_all(retries.iter().map(|retry| shop.call("refund", retry))).await;
+    let before = shop.posts();
+    shop.refund_together(&[("a", "r2"), ("b", "r3")]).await;
     // The node repeats the one that it sends, and keeps nothing of the other.
     assert_eq!(shop.posts(), before + 2);
     for name in [REFUNDS, LOOKUPS] {
@@ -224,4 +266,54 @@ async fn an_interrupted_request_blocks_a_new_number_and_does_not_exempt_its_own(
     let refunds = shop.wechat.collection(&context(ENV), REFUNDS);
     assert!(refunds.insert(&duplicate).await.unwrap());
     shop.assert_refused(&request("r2"), "r1", UNKNOWN).await;
+}
+
+#[tokio::test]
+async fn equal_refunds_of_one_call_are_sent_in_turn_until_one_is_unanswered() {
+    let shop = Shop::interleaved().await;
+    let made = shop
+        .refund_together(&[("a", "r2"), ("a", "r1"), ("a", "r3")])
+        .await;
+    assert_eq!((made, shop.posts()), (vec!["r2", "r1", "r3"], 3));
+
+    shop.respond(429, json!({ "code": "FREQUENCY_LIMITED" }));
+    shop.refund_together(&[("a", "r4"), ("a", "r5")]).await;
+    // The first and its repetition.
+    assert_eq!(shop.posts(), 5);
+    shop.assert_refused(&request("r5"), "r4", UNKNOWN).await;
+}
+
+#[tokio::test]
+async fn one_of_several_simultaneous_calls_sends_its_refund() {
+    let shop = Shop::interleaved().await;
+    let made = shop
+        .refund_together(&[("a", "r2"), ("b", "r1"), ("c", "r3"), ("c", "r4")])
+        .await;
+    assert_eq!((made, shop.posts()), (vec!["r1"], 1));
+    assert_eq!(shop.database.documents(ENV, REFUNDS).len(), 2);
+    assert_eq!(shop.database.documents(ENV, LOOKUPS).len(), 0);
+
+    // A number that was requested twice is not withdrawn, because either request may have been sent.
+    shop.refund_together(&[("a", "r6"), ("b", "r6"), ("c", "r5")])
+        .await;
+    let refunds = shop.database.documents(ENV, REFUNDS);
+    assert!(
+        refunds
+            .iter()
+            .all(|one| one.get_str("_id").unwrap() != "19/r5")
+    );
+}
+
+#[tokio::test]
+async fn a_call_that_stops_waiting_cannot_retry_under_a_new_number() {
+    let shop = Shop::upgraded().await;
+    shop.respond(200, refund("r1", "PROCESSING"));
+    let first = request("r1");
+    let mut slow = Box::pin(shop.call("refund", &first));
+    assert!(slow.as_mut().now_or_never().is_none());
+    shop.database.pass(batches::JOIN_MS_MAX + 1);
+    let retry = shop.call("refund", &request("r2")).await;
+    assert_eq!(retry["result_code"], "FAIL");
+    assert_eq!(slow.await["result_code"], "SUCCESS");
+    assert_eq!(shop.posts(), 1);
 }

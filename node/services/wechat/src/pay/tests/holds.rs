@@ -43,7 +43,12 @@ impl Shop {
     async fn request_part(&self, by: &str, number: &str, fen: i64) -> String {
         let request = json!({ by: number, "out_refund_no": format!("r{fen}"), "total_fee": 990, "refund_fee": fen });
         let (context, request) = (context(ENV), request.to_string());
-        match Box::pin(self.wechat.pay(&context, "refund", b"", request.as_bytes())).await {
+        match Box::pin(
+            self.wechat
+                .pay(&context, None, "refund", b"", request.as_bytes()),
+        )
+        .await
+        {
             Ok(result) => String::from_utf8(result.to_vec()).unwrap(),
             Err(error) => error.to_string(),
         }

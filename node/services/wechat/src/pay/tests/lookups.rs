@@ -98,7 +98,7 @@ async fn an_order_is_looked_up_unless_every_request_for_it_was_refused() {
     ] {
         shop.respond(status, json!({ "code": code }));
         shop.wechat
-            .pay_action(&context, "unifiedOrder", b"", request)
+            .pay_action(&context, None, "unifiedOrder", b"", request)
             .await
             .unwrap();
         assert_eq!(
@@ -124,7 +124,7 @@ async fn an_order_without_a_response_is_sent_again_and_stays_looked_up() {
         shop.upstream.lock().next = Some((status, second));
         let placed = shop
             .wechat
-            .pay_action(&context, "unifiedOrder", b"", request);
+            .pay_action(&context, None, "unifiedOrder", b"", request);
         assert_eq!(placed.await.is_ok(), status.is_success());
         assert_eq!(shop.wechat.earliest::<Lookup>(ENV).await.unwrap().len(), 1);
     }
