@@ -2,6 +2,7 @@
 //!
 //! A cell that shows the stored value gives exactly that value, and any other cell takes the type of its field. The table
 //! is read once to learn the types and once to check every cell, so a cell that does not fit refuses the whole file.
+//! A declared or inferred type takes precedence, except that inference leaves `_id` alone, so that rows find their documents.
 
 mod assemble;
 mod check;
@@ -56,8 +57,8 @@ struct Column {
     /// Set if `--types` names the column.
     declared: Option<Reading>,
     kinds: Kinds,
-    /// The kind other than text that inference gives the column, and its name in `--types`.
-    inferred: Option<(ElementType, &'static str)>,
+    /// The kind other than text that inference gives the column, if it was asked for.
+    inferred: Option<Inferred>,
     /// `--infer-types` is set, so a column without an inferred kind is text.
     infers: bool,
     /// The cells are Extended JSON, so text is in quotes.
@@ -66,6 +67,12 @@ struct Column {
     /// The zone of `style` is the one that the export recorded.
     is_zone_certain: bool,
     style: Style,
+}
+
+/// How a column would be read in an empty collection.
+struct Inferred {
+    kind: ElementType,
+    reading: Reading,
 }
 
 /// What a cell stands for.
@@ -95,6 +102,18 @@ impl Meaning<'_> {
 impl Column {
     fn is_typed(&self) -> bool {
         self.declared.is_none() && !self.kinds.is_empty()
+    }
+
+    /// The inferred reading, if the field would give `cell` another kind.
+    fn conversion(&self, cell: Cell<&str>, stored: Option<&Document>) -> Option<&Reading> {
+        let Inferred { kind, reading } = self.inferred.as_ref()?;
+        let old = stored.and_then(|document| self.value(document));
+        let is_converted = cell.is_filled()
+            && !matches!(cell, Cell::Error(_))
+            && self.kinds.has_other_than(*kind)
+            && old.is_none_or(|old| kinds::kind_of(old) != *kind)
+            && !stored.is_some_and(|document| self.leads_into_array(document));
+        is_converted.then_some(reading)
     }
 
     fn value<'a>(&self, document: &'a Document) -> Option<&'a Bson> {
@@ -155,7 +174,17 @@ impl Matcher {
         if column.declared.is_some() {
             return Ok(Meaning::Plain);
         }
-        let meaning = self.read(column, record.cell(column.index), record.line, stored);
+        let cell = record.cell(column.index);
+        let mut meaning = self.read(column, cell, record.line, stored);
+        let is_kept = self.reformatted == Some(Reformatted::Keep)
+            && matches!(meaning, Ok(Meaning::Restored(_)));
+        if !is_kept
+            && Some(index) != self.id
+            && let Some(reading) = column.conversion(cell, stored)
+        {
+            let value = encode::value(cell, reading).map_err(|fault| fault.at_line(record.line));
+            meaning = value.map(|value| value.map_or(Meaning::Cleared, Meaning::Edited));
+        }
         // A row that will not be written must not stop the others.
         let is_unused = stored.is_some() && self.destination.existing == Existing::Keep;
         match meaning {

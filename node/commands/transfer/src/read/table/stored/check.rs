@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, HashSet};
 
 use bson::{Bson, Document};
 
-use super::kinds::kind_of;
+use super::kinds::name_of;
 use super::{Column, Matcher, Meaning, Pairs, messages};
 use crate::read::message::LISTED_MAX;
 use crate::read::table::changes::is_identical;
@@ -39,7 +39,8 @@ impl Matcher {
         let named = self.columns.iter().filter(|column| !column.name.is_empty());
         for (shown, column) in findings.columns.iter_mut().zip(named) {
             if column.is_typed() {
-                shown.kind = column.kinds.type_name();
+                let inferred = column.inferred.as_ref().filter(|_| column.path != ["_id"]);
+                shown.kind = inferred.map_or(column.kinds.type_name(), |one| name_of(one.kind));
             }
         }
         let changed = effects
@@ -47,16 +48,11 @@ impl Matcher {
             .0
             .iter()
             .map(|(name, cells)| format!("{name}: {cells}"));
-        let overruled = effects
-            .overruled
-            .iter()
-            .map(|(name, kind)| format!("{name}:{kind}"));
         let notes = &mut findings.notes;
         notes.push(messages::rows_matched(existing, new));
         notes.extend(listing(changed, messages::cells_changed));
         notes.extend(effects.restored.note(messages::cells_restored));
         notes.extend(effects.cleared.note(messages::cells_empty));
-        notes.extend(listing(overruled, messages::inference_overruled));
         notes.extend(listing(dropped.names, messages::fields_dropped));
         Ok(())
     }
@@ -84,13 +80,6 @@ impl Matcher {
             };
             if Some(index) == self.id || (merges && value.is_none()) {
                 continue;
-            }
-            if let (Some(value), Some((kind, name))) = (&value, column.inferred)
-                && *value != Bson::Null
-                && value.as_str() != Some("")
-                && kind_of(value) != kind
-            {
-                effects.overruled.insert(column.name.as_str(), name);
             }
             let Some(stored) = stored.filter(|_| existing != Existing::Keep) else {
                 continue;
@@ -130,8 +119,6 @@ struct Effects<'a> {
     changed: Tally<'a>,
     restored: Tally<'a>,
     cleared: Tally<'a>,
-    /// The inferred types of the columns that do not get them.
-    overruled: BTreeMap<&'a str, &'static str>,
 }
 
 /// The number of cells in each column that a note is about.

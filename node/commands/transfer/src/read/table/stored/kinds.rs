@@ -25,7 +25,7 @@ pub(super) fn kind_of(value: &Bson) -> ElementType {
     as_double(value).map_or(value.element_type(), |_| NUMBER)
 }
 
-fn name_of(kind: ElementType) -> &'static str {
+pub(super) fn name_of(kind: ElementType) -> &'static str {
     match kind {
         ElementType::String => "string",
         NUMBER => "number",
@@ -60,6 +60,10 @@ impl Kinds {
 
     pub(super) fn is_empty(&self) -> bool {
         self.all().is_empty()
+    }
+
+    pub(super) fn has_other_than(&self, kind: ElementType) -> bool {
+        self.all().iter().any(|other| *other != kind)
     }
 
     pub(super) fn has_text(&self) -> bool {
@@ -147,7 +151,7 @@ fn preferred(cell: Cell<&str>, old: Option<&Bson>, column: &Column) -> Option<El
     };
     // The change from "sold out" to 12 does not say that 12 is text, as the change from "11" does.
     let old = old.filter(|old| **old != Bson::Null && !old.as_str().is_some_and(is_only_text));
-    let inferred = column.inferred.map(|(kind, _)| kind);
+    let inferred = column.inferred.as_ref().map(|inferred| inferred.kind);
     match (cell, old) {
         (Cell::Number(_), _) => Some(NUMBER),
         (Cell::Bool(_), _) => Some(ElementType::Boolean),

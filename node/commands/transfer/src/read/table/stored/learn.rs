@@ -6,7 +6,7 @@ use bson::spec::ElementType;
 use bson::{Bson, Document, doc};
 
 use super::kinds::{Kinds, NUMBER, is_padded};
-use super::{Column, Matcher, Pairs, compare, messages};
+use super::{Column, Inferred, Matcher, Pairs, compare, messages};
 use crate::read::destination::Found;
 use crate::read::table::delimited::is_guarded;
 use crate::read::table::record::Cell;
@@ -137,10 +137,13 @@ impl Sample {
             .notes
             .extend((!unknown.is_empty()).then(|| messages::fields_new(&unknown)));
         matcher.set_notations(&notations, context);
+        let has_dates = |column: &Column| {
+            let inferred = column.inferred.as_ref().filter(|_| column.is_typed());
+            column.kinds.has_dates()
+                || inferred.is_some_and(|one| one.kind == ElementType::DateTime)
+        };
         let mut noted = matcher.columns.iter().zip(&notations);
-        if noted
-            .any(|(column, notation)| column.kinds.has_dates() && notation.dates.has_local_dates())
-        {
+        if noted.any(|(column, notation)| has_dates(column) && notation.dates.has_local_dates()) {
             match zone {
                 Some(zone) => findings.timezone = Some(zone.name()),
                 None => findings.use_zone(context.options),
@@ -169,7 +172,7 @@ impl Sample {
                 path: names::path(field, options.flat_names),
                 declared: declared.transpose()?,
                 kinds: Kinds::default(),
-                inferred: inferred(survey, context),
+                inferred: inferred(survey, &style.zone, context),
                 infers: options.infer_types,
                 // Until the notation is known, an id in quotes must find its document too.
                 is_json: true,
@@ -213,18 +216,19 @@ impl Sample {
     }
 }
 
-/// The kind to which inference would convert a column in an empty collection, and its name in `--types`.
-fn inferred(survey: &Survey, context: &Context<'_>) -> Option<(ElementType, &'static str)> {
-    let reading = survey.conclude(context, &mut Vec::new()).ok()?;
-    match reading.wanted.filter(|_| survey.declared.is_none())? {
-        Type::Number if survey.kind(&reading) == Type::Int.name() => {
-            Some((NUMBER, Type::Int.name()))
-        }
-        Type::Number => Some((NUMBER, Type::Double.name())),
-        Type::Bool => Some((ElementType::Boolean, Type::Bool.name())),
-        Type::Date => Some((ElementType::DateTime, Type::Date.name())),
-        _ => None,
-    }
+/// What `--infer-types` or `--infer-dates` makes of a column, unless that is text.
+fn inferred(survey: &Survey, zone: &Zone, context: &Context<'_>) -> Option<Inferred> {
+    let mut reading = survey.conclude(context, &mut Vec::new()).ok()?;
+    reading.style.zone = zone.clone();
+    let (name, options) = (survey.kind(&reading), context.options);
+    let kinds = [
+        (Type::Int, NUMBER, options.infer_types),
+        (Type::Number, NUMBER, options.infer_types),
+        (Type::Bool, ElementType::Boolean, options.infer_types),
+        (Type::Date, ElementType::DateTime, options.infer_dates),
+    ];
+    let (_, kind, is_asked) = kinds.into_iter().find(|(one, ..)| one.name() == name)?;
+    (is_asked && survey.declared.is_none()).then_some(Inferred { kind, reading })
 }
 
 impl Matcher {

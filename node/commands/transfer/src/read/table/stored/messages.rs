@@ -6,7 +6,7 @@ use crate::read::message::{excerpt, excerpts, message};
 pub(super) fn rows_matched(existing: u64, new: u64) -> Message {
     message!(
         "rows_matched",
-        "columns take the types of their fields in the collection; rows with a stored _id: {existing}, new rows: {new}",
+        "columns take the types of their fields in the collection unless a flag converts them, as --types COLUMN:string does to text; rows with a stored _id: {existing}, new rows: {new}",
         existing,
         new
     )
@@ -57,7 +57,7 @@ pub(super) fn type_mismatch(line: u64, field: &str, value: &str, kind: &str) -> 
     let (field, value) = (excerpt(field), excerpt(value));
     message!(
         "type_mismatch",
-        "line {line}: column {field:?} has {value:?}, but the field's type in the collection is {kind}; correct the cell, or change the type of the whole column with --types",
+        "line {line}: column {field:?} has {value:?}, but the field's type in the collection is {kind}; correct the cell, or store the whole column as text with --types \"{field}:string\"",
         line,
         field,
         value,
@@ -137,15 +137,6 @@ pub(super) fn cells_changed(counts: &[String]) -> Message {
         "cells_changed",
         "changed cells of stored documents, by column: {counts}",
         counts
-    )
-}
-
-pub(super) fn inference_overruled(types: &[String]) -> Message {
-    let types = types.join(",");
-    message!(
-        "inference_overruled",
-        "the types in the collection overrule the inferred ones; to convert these columns, use --types {types:?}",
-        types
     )
 }
 

@@ -192,13 +192,8 @@ fn an_edited_export_changes_exactly_the_edited_cells() {
             } else {
                 Existing::Replace
             };
-            let flags = if rng.random() {
-                "--infer-types --infer-dates"
-            } else {
-                ""
-            };
             let context = format!("seed {seed}, {existing:?}, {options:?}");
-            let rows = import(file, &before, existing, flags)
+            let rows = import(file, &before, existing, "")
                 .expect(&context)
                 .documents();
             assert_eq!(rows.len(), after.len(), "{context}");
@@ -511,19 +506,55 @@ fn values_without_a_column_are_not_lost_silently() {
 }
 
 #[test]
-fn inference_settles_several_types_and_says_where_it_is_overruled() {
-    let stored = [doc! {"_id": "a", "p": "1"}, doc! {"_id": "b", "p": 1}];
-    let imported = import(
-        "_id,p\na,1\nb,2\n",
-        &stored[..1],
-        Existing::Replace,
-        "--infer-types",
-    )
-    .unwrap();
-    assert_noted(&imported, "--types \"p:int\"");
+fn inference_converts_every_stored_field_but_the_id() {
+    let stored = [
+        doc! {"_id": "1", "p": "12.50", "ok": "true", "n": 1.0, "code": "007"},
+        doc! {"_id": "2", "p": Bson::Null},
+    ];
+    let file = "_id,p,ok,n,code\n1,12.50,true,1,007\n2,,,,\n3,8,false,2,8\n";
+    let converted = [
+        doc! {"_id": "1", "p": 12.5, "ok": true, "n": 1.0, "code": "007"},
+        stored[1].clone(),
+        doc! {"_id": "3", "p": 8, "ok": false, "n": 2.0, "code": "8"},
+    ];
+    assert_eq!(replaced(file, &stored, "--infer-types"), converted);
+    assert_eq!(replaced(file, &stored, "")[..2], stored);
+    let merged = import(file, &stored, Existing::Merge, "--infer-types").unwrap();
+    assert_eq!(merged.documents()[0], doc! {"p": 12.5, "ok": true});
+    let sheet = export(&converted, &options(Format::Xlsx)).unwrap().0;
+    assert_eq!(replaced(sheet, &stored, "--infer-types"), converted);
+
+    let day = "2024-03-05T06:00:00Z";
+    for (values, text, flags, expected) in [
+        (vec![day.into()], day, "--infer-dates", date(day)),
+        (vec![day.into()], day, "--infer-types", day.into()),
+        (vec!["1".into(), 1.into()], "2", "--infer-types", 2.into()),
+        (
+            vec!["007".into()],
+            "7",
+            "--infer-types --reformatted keep",
+            "007".into(),
+        ),
+    ] {
+        assert_eq!(cell(&values, text, flags), Ok(expected), "{flags}");
+    }
+}
+
+#[test]
+fn new_rows_of_a_numeric_field_name_the_flag_that_stores_text() {
+    let stored = [doc! {"_id": "a", "size": 1}];
+    let imported = import("size\n1.10\n", &stored, Existing::Keep, "").unwrap();
+    assert_noted(&imported, "--types COLUMN:string");
+    assert_eq!(imported.documents(), [doc! {"size": 1.1}]);
+    let file = "size\n1.10\nXL\n";
+    let refusal = import(file, &stored, Existing::Keep, "").unwrap_err();
+    assert!(
+        refusal.message.ends_with("--types \"size:string\""),
+        "{refusal}"
+    );
     assert_eq!(
-        replaced("_id,p\nc,2\n", &stored, "--infer-types"),
-        [doc! {"_id": "c", "p": 2}]
+        replaced(file, &stored, "--types size:string"),
+        [doc! {"size": "1.10"}, doc! {"size": "XL"}]
     );
 }
 
