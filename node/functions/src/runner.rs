@@ -13,6 +13,7 @@ mod findings;
 mod functions_test;
 mod gateway;
 mod growth;
+mod holder;
 mod job;
 #[cfg(test)]
 mod kit_test;
@@ -41,6 +42,8 @@ use yunbase_load::{Bottleneck, Forecast};
 pub(crate) use self::budget::Charge;
 pub(crate) use self::compiled::Compiled;
 pub(crate) use self::findings::Findings;
+pub(crate) use self::holder::HeldCounts;
+pub use self::holder::Holder;
 use self::job::Answer;
 pub(crate) use self::job::Job;
 pub(crate) use self::pool::Place;
@@ -363,6 +366,13 @@ impl Runner {
     ) -> Option<Bottleneck> {
         let shared = self.shared.shed(function, &is_meant, forecast);
         shared.or_else(|| self.pool.shed(is_meant, forecast))
+    }
+
+    /// What occupies most busy instances of a version that `is_meant` accepts, unless running calls do.
+    #[doc(hidden)]
+    pub fn holder(&self, is_meant: impl Fn(&Version) -> bool) -> Option<Holder> {
+        let shared = self.shared.holder(&is_meant);
+        shared.or_else(|| self.pool.holder(is_meant))
     }
 
     /// What it is doing.

@@ -9,7 +9,8 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
 use tokio::sync::mpsc;
 
-use super::kit_test::{Kit, LONG, invocation};
+use super::Holder;
+use super::kit_test::{Kit, LONG, invocation, until};
 use super::unawaited_test::{at_capacity, call_as};
 
 /// A driver with its own server. `send(ms, callback)` gets a reply after that time, and its first part at once if `ms` is negative.
@@ -211,6 +212,27 @@ async fn without_the_setting_an_unknown_protocol_is_estimated() {
         } else {
             assert_eq!(&completion.result[..], br#""bob 2""#);
             assert!(completion.ended.lines[0].text.contains("hold_connections"));
+        }
+    }
+}
+
+#[tokio::test]
+async fn the_runner_tells_an_open_connection_from_work_that_was_not_awaited() {
+    for is_shared in [false, true] {
+        let mut kit = at_capacity(is_shared).await;
+        kit.runner = kit.runner.clone().holding_connections(true);
+        for (name, is_redis, work, expected) in [
+            ("open", false, "", Some(Holder::Connection)),
+            (
+                "unawaited",
+                true,
+                "send(600000, report)",
+                Some(Holder::Work),
+            ),
+            ("idle", true, "", None),
+        ] {
+            call_as(&kit, &kit.function(name, &source(is_redis, work)), "ann").await;
+            until(|| kit.runner.holder(|version| version.id == name) == expected).await;
         }
     }
 }

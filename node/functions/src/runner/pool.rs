@@ -26,7 +26,7 @@ use super::budget::{Budget, Charge};
 use super::job::Job;
 use super::pace::Pace;
 use super::prewarm::Prewarmed;
-use super::{Findings, RunnerFacts};
+use super::{Findings, Holder, RunnerFacts};
 use crate::call::{CallError, Reason, Version};
 use crate::limits::{
     GROW_AFTER, LOAD_FAILURES_MAX, RunnerLimits, SWEEP_EVERY, WAITING_BYTES_MAX, WAITING_CALLS_MAX,
@@ -341,6 +341,14 @@ impl Pool {
             })
     }
 
+    pub(super) fn holder(&self, is_meant: impl Fn(&Version) -> bool) -> Option<Holder> {
+        let state = self.state.lock();
+        let groups = state.groups.values();
+        groups
+            .filter(|group| is_meant(&group.version))
+            .find_map(Group::holder)
+    }
+
     pub(super) fn facts(&self) -> RunnerFacts {
         let state = self.state.lock();
         let sum = |of: fn(&Group) -> usize| state.groups.values().map(of).sum();
@@ -355,7 +363,7 @@ impl Pool {
     pub(super) fn has_unawaited_work(&self, deadline: Instant) -> bool {
         let state = self.state.lock();
         let mut slots = state.groups.values().flat_map(|group| &group.slots);
-        slots.any(|slot| slot.is_held && slot.timer.is_none_or(|due| due < deadline))
+        slots.any(|slot| slot.holder.is_some() && slot.timer.is_none_or(|due| due < deadline))
     }
 
     /// Takes no more calls, and lets all workers end after those they have. Gives the tasks of the workers.

@@ -22,7 +22,7 @@ pub(crate) use self::seat::Seat;
 use self::suspects::Suspects;
 use super::pace::Pace;
 use super::pool::Pool;
-use super::{Group, Job, RunnerFacts, refused};
+use super::{Group, Holder, Job, RunnerFacts, refused};
 use crate::call::{Reason, Version};
 
 /// Variables that Node.js applies to a whole process. Only functions with equal values share one.
@@ -83,6 +83,8 @@ struct Occupant {
     running: usize,
     /// When the next work of its answered calls is due.
     work_due: Option<Instant>,
+    /// The versions whose busy instances are mostly held.
+    holders: Vec<(Arc<Version>, Holder)>,
 }
 
 #[derive(Debug, Default)]
@@ -332,6 +334,7 @@ impl Shared {
             packages: Vec::new(),
             running: 0,
             work_due: None,
+            holders: Vec::new(),
         };
         state.workers.insert(number, occupant);
         let (shared, id, version) = (self.clone(), id.clone(), first.version.clone());
@@ -430,6 +433,12 @@ impl Shared {
             lane.backlog
                 .shed(&lane.waiting, function, is_served, forecast)
         })
+    }
+
+    pub(super) fn holder(&self, is_meant: impl Fn(&Version) -> bool) -> Option<Holder> {
+        let state = self.state.lock();
+        let mut holders = state.workers.values().flat_map(|worker| &worker.holders);
+        holders.find_map(|(version, holder)| is_meant(version).then_some(*holder))
     }
 
     /// Adds its workers and calls to those of the pool.

@@ -11,7 +11,7 @@ use serde::Deserialize;
 use tokio::io::AsyncReadExt;
 
 use crate::call::Level;
-use crate::runner::Timers;
+use crate::runner::{Holder, Timers};
 use crate::sandbox::{Reader, Stream, Writer};
 
 const HEADER: usize = 9;
@@ -89,7 +89,7 @@ pub(super) enum Message {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum HoldMessage {
     /// The call keeps its instance after its result. With a time, it only waits for a timer that is due after that time.
-    Held(Option<Duration>),
+    Held(Holder, Option<Duration>),
     Released,
     /// A finding about the version; in a shared worker, that with the frame's number.
     Timers(Timers),
@@ -276,8 +276,12 @@ fn message(kind: u8, payload: Bytes) -> Result<Message, Closed> {
         26 => Message::Action(payload),
         27 => Message::Waiting,
         28 => Message::Compiled(payload),
-        29 if payload.is_empty() => Message::Hold(HoldMessage::Held(None)),
-        29 => Message::Hold(HoldMessage::Held(Some(millis(&text(&payload))?))),
+        29 if payload.is_empty() => Message::Hold(HoldMessage::Held(Holder::Work, None)),
+        29 if payload == "connection" => Message::Hold(HoldMessage::Held(Holder::Connection, None)),
+        29 => Message::Hold(HoldMessage::Held(
+            Holder::Work,
+            Some(millis(&text(&payload))?),
+        )),
         30 => Message::Hold(HoldMessage::Released),
         31 => Message::Hold(HoldMessage::Timers(
             serde_json::from_slice(&payload).map_err(|_| Closed::Garbled)?,

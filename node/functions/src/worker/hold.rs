@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use super::Worker;
 use super::calls::Calls;
 use super::channel::HoldMessage;
-use crate::runner::{Job, Place};
+use crate::runner::{Holder, Job, Place};
 
 /// The process has this long after a call's time limit to say that the work has ended.
 const RELEASE_GRACE: Duration = Duration::from_secs(1);
@@ -13,6 +13,7 @@ const RELEASE_GRACE: Duration = Duration::from_secs(1);
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Hold {
     id: u32,
+    holder: Holder,
     /// Set if the call only waits for a timer, which is due then.
     timer: Option<Instant>,
     /// When the process is given up.
@@ -30,13 +31,18 @@ impl Worker {
     ) -> Option<Job> {
         let is_held = calls.len() == 0 && self.hold.is_some_and(|hold| hold.id == id);
         match message {
-            HoldMessage::Held(timer) if is_held || calls.is_only(id) => {
+            HoldMessage::Held(holder, timer) if is_held || calls.is_only(id) => {
                 let timer = timer.filter(|left| !place.timers().needs(*left));
                 let timer = timer.map(|left| Instant::now() + left);
                 let until = self.answered.until? + RELEASE_GRACE;
-                self.hold = Some(Hold { id, timer, until });
+                self.hold = Some(Hold {
+                    id,
+                    holder,
+                    timer,
+                    until,
+                });
                 if is_held {
-                    place.hold(timer);
+                    place.hold(holder, timer);
                 }
             }
             HoldMessage::Released if is_held => {
@@ -45,7 +51,7 @@ impl Worker {
                 return place.done();
             }
             HoldMessage::Timers(timers) => place.note_timers(timers),
-            HoldMessage::Held(_) | HoldMessage::Released => {}
+            HoldMessage::Held(..) | HoldMessage::Released => {}
         }
         None
     }
@@ -55,7 +61,7 @@ impl Worker {
         let Some(hold) = self.hold.filter(|hold| hold.id == id) else {
             return place.done();
         };
-        place.hold(hold.timer);
+        place.hold(hold.holder, hold.timer);
         None
     }
 }

@@ -367,7 +367,7 @@ impl Session<'_> {
             }
             Message::Hold(message) => {
                 self.hear_of_hold(id, message);
-                return self.seat.report_work(self.holds.next_due());
+                return self.report_work();
             }
             Message::Shared(message) => return self.hear_of_instances(id, message),
             Message::Spoiled(why) if why.is_empty() => return self.close(),
@@ -398,17 +398,26 @@ impl Session<'_> {
         self.worker.conclude(id, call, result);
     }
 
+    fn report_work(&self) {
+        let holders = self.holds.counts().filter_map(|(number, counts)| {
+            let known = self.versions.get(number)?;
+            Some((known.version.clone(), counts.main_holder(known.calls)?))
+        });
+        self.seat
+            .report_work(self.holds.next_due(), holders.collect());
+    }
+
     fn hear_of_hold(&mut self, id: u32, message: HoldMessage) {
         let findings = self.seat.findings();
         match message {
-            HoldMessage::Held(timer) => {
+            HoldMessage::Held(holder, timer) => {
                 let number = self.version_of.get(&id).copied();
                 if let Some(number) = number.or_else(|| self.holds.version_of(id))
                     && let Some(known) = self.versions.get_mut(number)
                 {
                     let timer = timer.filter(|left| !findings.timers(&known.version).needs(*left));
                     let due = timer.map(|left| Instant::now() + left);
-                    known.calls += usize::from(self.holds.insert(id, number, due));
+                    known.calls += usize::from(self.holds.insert(id, number, holder, due));
                 }
             }
             HoldMessage::Released => {
@@ -471,6 +480,10 @@ impl Session<'_> {
     }
 
     fn tick(&mut self) {
+        // The running calls may have come to outnumber the held ones.
+        if self.holds.len() > 0 {
+            self.report_work();
+        }
         let now = Instant::now();
         for id in self.timed_out_calls(now) {
             let Some((number, call)) = self.take_running(id) else {

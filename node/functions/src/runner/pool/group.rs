@@ -17,7 +17,7 @@ use crate::runner::budget::Charge;
 use crate::runner::crashes::Crashes;
 use crate::runner::growth::{self, Busy, Cores};
 use crate::runner::pace::Pace;
-use crate::runner::{Job, refused};
+use crate::runner::{HeldCounts, Holder, Job, refused};
 use crate::server::Host;
 
 /// A worker with its function loaded.
@@ -32,8 +32,8 @@ pub(super) struct Slot {
     pub(super) is_server: bool,
     /// The depths of its calls, ascending. The deepest is taken to end first.
     pub(super) running: Vec<u32>,
-    /// Its call has been answered, and has left work.
-    pub(super) is_held: bool,
+    /// Set if its call has been answered, and has left work.
+    pub(super) holder: Option<Holder>,
     /// Set if that call only waits for a timer, which is due then.
     pub(super) timer: Option<Instant>,
     pub(super) calls: u64,
@@ -303,15 +303,17 @@ impl Group {
         }
     }
 
+    pub(super) fn holder(&self) -> Option<Holder> {
+        let mut counts = HeldCounts::default();
+        for holder in self.slots.iter().filter_map(|slot| slot.holder) {
+            *counts.of(holder) += 1;
+        }
+        counts.main_holder(self.running())
+    }
+
     pub(super) fn describe(&self) -> String {
-        let held = match self.slots.iter().filter(|slot| slot.is_held).count() {
-            0 => String::new(),
-            count => {
-                format!("; {count} workers are occupied by work or timers that calls did not await")
-            }
-        };
         format!(
-            "the function {} has {} calls running in {} workers and {} waiting{held}",
+            "the function {} has {} calls running in {} workers and {} waiting",
             self.version.function,
             self.running(),
             self.slots.len(),

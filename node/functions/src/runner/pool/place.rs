@@ -12,7 +12,7 @@ use super::{Pool, stopping};
 use crate::call::{CallError, Reason, Version};
 use crate::limits::{GONE_MAX, LOAD_PAUSE};
 use crate::runner::crashes::Crashes;
-use crate::runner::{Charge, Job, Timers, refused};
+use crate::runner::{Charge, Holder, Job, Timers, refused};
 use crate::server::Host;
 use crate::worker::{LoadError, Worker};
 
@@ -128,7 +128,7 @@ impl Place {
             charge: worker.charge(),
             is_server: self.host.is_some(),
             running: Vec::new(),
-            is_held: false,
+            holder: None,
             timer: None,
             calls: 0,
             since: now,
@@ -166,14 +166,14 @@ impl Place {
     }
 
     /// The worker's call has been answered, and keeps its place. With `timer`, it only waits for that time.
-    pub(crate) fn hold(&self, timer: Option<Instant>) {
+    pub(crate) fn hold(&self, holder: Holder, timer: Option<Instant>) {
         let mut state = self.pool.state.lock();
         if let Some(group) = state.groups.get_mut(&self.version.id)
             && let Some(slot) = group.slots.iter_mut().find(|slot| slot.id == self.id)
             // Otherwise the next call is on its way.
             && slot.running.len() == 1
         {
-            (slot.is_held, slot.timer) = (true, timer);
+            (slot.holder, slot.timer) = (Some(holder), timer);
             group.reuse(&self.pool.findings, Pressure::MayGrow, Instant::now());
         }
     }
@@ -187,7 +187,7 @@ impl Place {
         let concurrency = group.concurrency();
         let slot = group.slots.get_mut(at)?;
         slot.running.pop();
-        (slot.is_held, slot.timer) = (false, None);
+        (slot.holder, slot.timer) = (None, None);
         let has_next = slot.running.len() >= concurrency;
         slot.calls += 1;
         slot.used = now;

@@ -9,7 +9,7 @@ use super::suspects::Suspects;
 use super::{Entry, Family, LaneId, Shared, State};
 use crate::call::{Reason, Version};
 use crate::limits::GONE_MAX;
-use crate::runner::{Charge, Findings};
+use crate::runner::{Charge, Findings, Holder};
 
 /// The memory limit of a shared worker, unless the budget is smaller.
 const WORKER_MIB_MAX: u32 = 768;
@@ -133,10 +133,10 @@ impl Seat {
         is_open.then(|| std::mem::take(&mut worker.retired))
     }
 
-    /// Notes when the next work of the worker's answered calls is due.
-    pub(crate) fn report_work(&self, due: Option<Instant>) {
+    /// Notes when the next work of the worker's answered calls is due, and whose instances that work mostly occupies.
+    pub(crate) fn report_work(&self, due: Option<Instant>, holders: Vec<(Arc<Version>, Holder)>) {
         if let Some(worker) = self.shared.state.lock().workers.get_mut(&self.number) {
-            worker.work_due = due;
+            (worker.work_due, worker.holders) = (due, holders);
         }
     }
 

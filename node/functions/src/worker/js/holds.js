@@ -50,6 +50,7 @@ const frames = load('./frames');
  * @property {boolean} [isCheckDue]
  * @property {{callbackWaitsForEmptyEventLoop?: unknown}} [context] The handler's second argument, with `hold_connections`.
  * @property {boolean} [hasConnection] At the last check, it had work whose end cannot be recognized.
+ * @property {boolean} [isConnectionReported] The node was last told that such work holds it.
  * @property {boolean} [mayBeQueued] At the last check, a driver was about to connect, and may have had a request in its queue.
  * @property {boolean} [wasDisplaced] A later call took its instance while it was held.
  * @property {boolean} isFirst Of its scope.
@@ -202,14 +203,15 @@ function noteRequest(isOfSdk) {
 
 /** @param {Call} call @param {number} due */
 function hold(call, due) {
-  if (call.due === due) return;
+  const isConnection = Boolean(call.hasConnection);
+  if (call.due === due && call.isConnectionReported === isConnection) return;
   const now = calls.uptimeMs();
-  call.due = due;
+  [call.due, call.isConnectionReported] = [due, isConnection];
   if (due !== IN_PROGRESS) call.waitingSince ??= now;
   held.add(call);
   checker ??= withoutTracking(() => setInterval(checkAll, CHECK_EVERY_MS).unref());
   const wait = due === call.until ? OPEN_ENDED_MS : Math.max(0, Math.ceil(due - now));
-  frames.send(frames.HELD, call.id, due === IN_PROGRESS ? '' : String(wait));
+  frames.send(frames.HELD, call.id, due !== IN_PROGRESS ? String(wait) : isConnection ? 'connection' : '');
 }
 
 /** @param {Call} call */
