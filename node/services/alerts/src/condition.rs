@@ -38,6 +38,8 @@ pub enum Kind {
     BackupAhead,
     /// The value is the time of the drill.
     DrillFailed,
+    /// The policy has `triggers` on and `outside_calls` off.
+    OutsideCallsPaused,
     /// The value is the number of notices.
     NoticesUndelivered,
     /// The value is the number of notices.

@@ -89,7 +89,7 @@ impl Alerts {
         })
     }
 
-    /// Starts the alerts about nodes, quorums, jobs and functions. [`Self::probe`] adds the other kinds.
+    /// Starts the alerts about nodes, quorums, jobs, policies and functions. [`Self::probe`] adds the other kinds.
     pub fn start(self: &Arc<Self>) {
         let changes = self.ledger.subscribe();
         self.spawn("alert-state", move |this| {
@@ -97,6 +97,7 @@ impl Alerts {
         });
         self.spawn("alerts", |this| this.run().boxed());
         probes::probe_jobs(self);
+        probes::probe_outside_calls(self);
         functions::probe(self);
     }
 

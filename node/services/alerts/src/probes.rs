@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 use yunbase_base::fitness::{Fault, Verdicts};
+use yunbase_base::policy::names::{OUTSIDE_CALLS, TRIGGERS};
 
 use crate::condition::{Condition, Kind, Observation};
 use crate::engine::{Alerts, PAUSE_MIN};
@@ -94,5 +95,17 @@ pub(crate) fn probe_jobs(alerts: &Arc<Alerts>) {
             Condition::of_node(Kind::JobFailing, node, job.failures.cast_signed()).about(job.name)
         });
         std::future::ready(failing.collect())
+    });
+}
+
+/// An environment whose triggers are paused too is a rehearsal or a copy, and not in service.
+pub(crate) fn probe_outside_calls(alerts: &Arc<Alerts>) {
+    const KIND: Kind = Kind::OutsideCallsPaused;
+    let map = alerts.own.map.clone();
+    alerts.probe("probe-outside-calls", &[KIND], move || {
+        let cluster = map.get();
+        let paused = (cluster.environments.keys())
+            .filter(|env| map.allows(env, TRIGGERS) && !map.allows(env, OUTSIDE_CALLS));
+        std::future::ready(paused.map(|env| Condition::of_env(KIND, env, 0)).collect())
     });
 }

@@ -122,6 +122,12 @@ fn english(condition: &Condition, time: &str) -> (String, String) {
                 "It ran at {time}. The backup may not be restorable; run `yunbase backup drill` for the reason."
             ),
         ),
+        Kind::OutsideCallsPaused => (
+            format!("Outside calls of environment {env} are paused"),
+            format!(
+                "Its triggers run, but payments, refunds and messages fail because `outside_calls` is off. Unless it is a copy or a rehearsal, run `yunbase policy set outside_calls=true --env {env}`."
+            ),
+        ),
         Kind::NoticesUndelivered => (
             format!("Payment notices of environment {env} are undelivered"),
             format!(
@@ -248,6 +254,12 @@ fn chinese(condition: &Condition, time: &str) -> (String, String) {
             format!("环境 {env} 的恢复演练失败"),
             format!(
                 "演练时间为 {time}。备份可能无法恢复，请运行 `yunbase backup drill` 查看原因。"
+            ),
+        ),
+        Kind::OutsideCallsPaused => (
+            format!("环境 {env} 的对外调用已暂停"),
+            format!(
+                "触发器已在运行，但 `outside_calls` 仍处于关闭状态，支付、退款和消息发送都会失败。如果这不是副本或演练，请运行 `yunbase policy set outside_calls=true --env {env}`。"
             ),
         ),
         Kind::NoticesUndelivered => (

@@ -77,7 +77,12 @@ pub(super) fn of_policy(env: &str, policy: &Policy) -> Vec<Issue> {
         let fix = format!("run `yunbase policy set triggers=true --env {env}`, or delete the environment if it is a copy");
         Issue::new("triggers_paused", "timers, triggers, payment notices and TTL expiry are paused", fix).about(names::TRIGGERS)
     });
-    issues.chain(paused).collect()
+    let isolated = (!policy.allows(names::OUTSIDE_CALLS)).then(|| {
+        let problem = "`outside_calls` is off, so payments, refunds and messages fail";
+        let fix = format!("unless this is a copy or a rehearsal, run `yunbase policy set outside_calls=true --env {env}`");
+        Issue::new("outside_calls_paused", problem, fix).about(names::OUTSIDE_CALLS)
+    });
+    issues.chain(paused).chain(isolated).collect()
 }
 
 /// Reports the secret keys that a web page has sent, until they are revoked.
