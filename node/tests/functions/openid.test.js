@@ -1,5 +1,6 @@
 'use strict';
 // A missing OPENID never widens a query, whatever the field, SDK or transport, and optional filters keep working.
+// The tests run in order: first without `compatibility`, then the same functions at 0.6.
 
 const test = require('node:test');
 const assert = require('node:assert/strict');
@@ -12,6 +13,7 @@ const PROVIDED = ['wx-server-sdk', '@cloudbase/node-sdk'];
 /** One for each release of `@cloudbase/database` that the provided ones lack. */
 const OWN = ['wx-server-sdk-0.8', 'wx-server-sdk-1', 'wx-server-sdk-2.0', 'wx-server-sdk-2.2', 'wx-server-sdk-2', 'node-sdk-2.4'];
 const REFUSED = /condition on `[\w.]+` is undefined.*no OPENID/;
+const DECLARE = /set the variable OPENID_OPTIONAL to true/;
 
 /** Runs in a function, and returns the number of documents or the error of each named case. `source` is how it reads the caller's id. */
 async function run({ sdk = 'wx-server-sdk', name, cases, transport = 'direct', source = 'context', uid }, others) {
@@ -57,13 +59,24 @@ async function run({ sdk = 'wx-server-sdk', name, cases, transport = 'direct', s
     optional: () => orders.where({ color: undefined, state: 'open' }).get(),
     own: () => orders.where({ owner: OPENID || uid, color: undefined }).get(),
     ownAnd: () => orders.where(_.and([{ owner: _.eq(OPENID || uid) }, { color: undefined, state: 'open' }])).get(),
+    chained: () => orders.where({ owner: OPENID, state: 'open' }).orderBy('state', 'asc').skip(0).limit(9).field({ state: true }).update(closed),
+    returning: () => orders.where(mine()).options({ multiple: false }).updateAndReturn(closed),
+    transactionWrite: () => db.runTransaction((transaction) => transaction.collection(name).where(mine()).remove()),
+    output: () => orders.options({ raw: true }).aggregate([{ $match: mine() }, { $limit: 1 }, { $out: name }]).end(),
+    replaced: () => orders.where(mine()).where({ state: 'none' }).remove(),
+    optionalUpdate: () => orders.where({ color: undefined, state: 'none' }).update(closed),
+    // The number of the older guard's modules and hooks in this thread.
+    legacy: () => {
+      const modules = Object.keys(require(['mod', 'ule'].join(''))._cache).filter((file) => /legacy.(openid|authored|child)/.test(file));
+      return { total: modules.length + !String(JSON.parse).includes('[native code]') + ('SOURCE' in {}) };
+    },
     pattern: () => orders.where({ state: db.RegExp({ regexp: '^op' }) }).get(),
   };
   const outcomes = {};
   for (const one of cases) {
     try {
       const result = await all[one]();
-      outcomes[one] = result.total ?? (result.list ?? result.data).length;
+      outcomes[one] = result.total ?? result.stats?.updated ?? result.stats?.removed ?? result.deleted ?? (result.list ?? result.data).length;
     } catch (error) {
       outcomes[one] = error.message;
     }
@@ -112,10 +125,12 @@ function serveWithCopy(header) {
 }
 
 const [shop, outer, server, threaded, relaying, inner, copying, filtering] = Array.from({ length: 8 }, newFunction);
-const [strict, declared, login, desk, profile] = Array.from({ length: 5 }, newFunction);
+const [strict, declared, login, desk, profile, checkout] = Array.from({ length: 6 }, newFunction);
+const [reader, passing] = [newFunction(), newFunction()];
 let orders, name, ann, webUser;
 
 test.before(async () => {
+  await cliAside('policy', 'set', 'compatibility=none', `shared_workers=${Boolean(process.env.YUNBASE_TEST_SHARED)}`);
   const folder = folderOf({
     [shop]: {
       source: `${run}; exports.main = (event) => run(event.body ? JSON.parse(event.body) : event)`,
@@ -136,6 +151,7 @@ test.before(async () => {
     },
     [desk]: { source: `exports.main = ${forCustomer}`, timeout: 60, triggers: [{ type: 'http', path: `/${desk}` }] },
     [profile]: { source: `${run}; exports.main = async (event) => ({ userInfo: event.userInfo, ...await run(event) })`, timeout: 60 },
+    [checkout]: { source: `${run}; exports.main = (event) => run(event)`, timeout: 60 },
     [copying]: `(${serveWithCopy})('X-WX-OPENID')`,
     [filtering]: `(${serveWithCopy})('x-owner')`,
     // Its source does not name the header, so only a read counts.
@@ -192,7 +208,6 @@ test('every way to read the id is noticed, and only in the call that reads it', 
 });
 
 test('no event removes the id that a function reads from `userInfo`', async () => {
-  const [reader, passing] = [newFunction(), newFunction()];
   const data = JSON.stringify({ name, cases: ['get', 'owner'], source: 'event', member: 'buyer' });
   const forward = `require('@cloudbase/node-sdk').init().callFunction({ name: '${inner}', data: { ...${data}, buyer: event?.userInfo?.openId } })`;
   await cliAside('deploy', folderOf({
@@ -221,6 +236,7 @@ async function byEvent(event) {
     entries: () => Object.fromEntries(Object.entries(event)).userInfo?.openId,
     json: () => JSON.parse(JSON.stringify(event)).userInfo?.openId,
     inner: () => ({ ...event.userInfo }).openId,
+    logged: () => console.log(event.userInfo?.openId),
     unused: () => void require('wx-server-sdk').getWXContext().OPENID,
     login: async () => {
       const cloud = require(event.sdk ?? 'wx-server-sdk');
@@ -346,7 +362,7 @@ test('an administrator and a timer still get all documents, and the log warns', 
   const source = `${run}; exports.main = async () => console.log('found', (await run({ name: '${name}', cases: ['get'] })).get)`;
   cli('deploy', folderOf({ [timer]: { source, timeout: 60, triggers: [{ name: 'tick', type: 'timer', config: '* * * * * * *' }] } }));
   try {
-    await eventually(1, () => assert.match(cli('fn', 'logs', timer), /`_openid` is undefined.*if that is intended[^]*found 2/), 60_000);
+    await eventually(1, () => assert.match(cli('fn', 'logs', timer), /`_openid` is undefined.*if that is intended.*--as[^]*found 2/), 60_000);
   } finally {
     cli('fn', 'delete', timer, '--yes');
   }
@@ -354,4 +370,105 @@ test('an administrator and a timer still get all documents, and the log warns', 
   const query = new URLSearchParams({ access_token: `${dev.secretId}.${dev.secretKey}`, env: dev.env, name: shop });
   const response = await fetch(`${node}/tcb/invokecloudfunction?${query}`, { method: 'POST', headers: ANEW, body: JSON.stringify({ name, cases: ['get'] }) });
   assert.equal((await response.json()).resp_data, '{"get":2}');
+});
+
+/** The name of a new collection with the carts of three users. */
+const carts = async () => (await collection(['a', 'b', 'c'].map((id) => ({ _openid: id, state: 'open' })))).collectionName;
+
+/** Asserts that the function refuses each case with a matching error. */
+async function assertRefuses(pattern, data, token, target) {
+  const outcomes = await ask(data, token, target);
+  for (const one of data.cases) assert.match(String(outcomes[one]), pattern, `${one} of ${JSON.stringify(data)}: ${outcomes[one]}`);
+}
+
+async function checkDeclaration() {
+  for (const program of [{ op: 'logged' }, { op: 'login', login, quiet: { text: 'sale' } }]) {
+    await assertRefuses(DECLARE, { ...program, cases: ['optional'] }, webUser.token, strict);
+    const { optional, get } = await ask({ ...program, cases: ['optional', 'get'] }, webUser.token, declared);
+    assert.equal(optional, 2);
+    assert.match(String(get), REFUSED);
+    assert.doesNotMatch(get, DECLARE);
+  }
+}
+
+async function checkCheckout() {
+  await assertRefuses(/`color` is undefined.*no notice from WeChat/, { cases: ['optionalUpdate'] }, ann.token, checkout);
+  assert.deepEqual(await ask({ cases: ['optional', 'get'] }, ann.token, checkout), { optional: 2, get: 1 });
+}
+
+test('an optional filter after a logged id names OPENID_OPTIONAL, and works with it', checkDeclaration);
+
+test('a user of a function that lists WeChat and users reads with an undefined condition, but does not write', async () => {
+  await cliAside('policy', 'set', `callers.${checkout}=@wechat,@users`);
+  await eventually(1, checkCheckout, 60_000);
+});
+
+test("a key's write with an undefined id runs, and the warning names --as", async () => {
+  assert.deepEqual(await ask({ name: await carts(), cases: ['remove'] }, undefined, profile), { remove: 3 });
+  await eventually(1, () => assert.match(cli('fn', 'logs', profile), /`_openid` is undefined.*--as/), 60_000);
+});
+
+const filter = { cases: ['optional'], source: 'unread' };
+
+test('raising the compatibility applies to running functions, whatever they read or mention', async () => {
+  await cliAside('policy', 'set', 'compatibility=0.6');
+  await eventually(1, () => assertRefuses(DECLARE, filter, webUser.token), 60_000);
+  for (const target of [profile, server]) await assertRefuses(DECLARE, filter, webUser.token, target);
+  // Each pair differs only in a log line or a mention of the id.
+  for (const target of [copying, filtering]) await assertRefuses(DECLARE, { cases: ['owner'] }, webUser.token, target);
+  for (const op of ['logged', 'unused']) {
+    await assertRefuses(DECLARE, { op, cases: ['optional'] }, webUser.token, strict);
+    assert.deepEqual(await ask({ op, cases: ['optional'] }, ann.token, strict), { optional: 2 });
+  }
+});
+
+for (const sdk of [...PROVIDED, ...OWN]) {
+  test(`at 0.6, ${sdk} refuses a web user every undefined condition, and a key those of writes`, async () => {
+    const writes = ['update', 'remove', 'ownerUpdate', 'chained'];
+    if (PROVIDED.includes(sdk)) writes.push('transactionWrite');
+    if (sdk === '@cloudbase/node-sdk') writes.push('returning', 'output');
+    await assertRefuses(REFUSED, { sdk, source: 'unread', cases: [...writes, 'get', 'either', 'ownerMatch', 'rawLookup', 'optional', 'own'] }, webUser.token);
+    await assertRefuses(/is undefined.*--as/, { sdk, cases: writes });
+    assert.deepEqual(await ask({ sdk, cases: ['replaced', 'get', 'count', 'match', 'owner'] }), { replaced: 0, get: 2, count: 2, match: 2, owner: 2 });
+    assert.deepEqual(await ask({ sdk, cases: ['get', 'optional', 'pattern'] }, ann.token), { get: 1, optional: 2, pattern: 2 });
+  });
+}
+
+test('at 0.6, OPENID_OPTIONAL allows optional filters, but no condition on an id', async () => {
+  await checkDeclaration();
+  assert.deepEqual(await ask({ op: 'unused', cases: ['optionalUpdate'] }, undefined, declared), { optionalUpdate: 0 });
+  await assertRefuses(/--as/, { op: 'unused', cases: ['remove'] }, undefined, declared);
+  for (const { token } of [ann, webUser]) await assertRefuses(/`unionid` is undefined/, { op: 'unused', cases: ['unionid'] }, token, declared);
+});
+
+test('at 0.6, a user of a function that lists WeChat and users does not write with an undefined condition either', checkCheckout);
+
+test('at 0.6, a WeChat user whose event is no object has no OPENID', async () => {
+  const send = (target, event) => call(target, event, { token: ann.token, node });
+  for (const value of ['Ann', [{}], null]) {
+    for (const target of [reader, passing]) assert.deepEqual(await send(target, { userInfo: value }), { get: 1, owner: 1 });
+    assert.match(String((await send(reader, value)).owner), /no OPENID in its event/);
+    await assert.rejects(send(passing, value), /no OPENID in its event/);
+  }
+});
+
+test('at 0.6, the rule holds in HTTP functions, child processes and threads, and none has the older guard', async () => {
+  const sdk = 'wx-server-sdk-2';
+  for (const [target, data] of [[server, {}], [threaded, { sdk, how: 'fork' }]]) {
+    await assertRefuses(REFUSED, { ...data, cases: ['get', 'optional'] }, webUser.token, target);
+    assert.deepEqual(await ask({ ...data, cases: ['optional', 'legacy'] }, ann.token, target), { optional: 2, legacy: 0 });
+    const { remove, get } = await ask({ ...data, cases: ['remove', 'get'] }, undefined, target);
+    assert.match(String(remove), /--as/);
+    assert.equal(get, 2);
+  }
+  const { optional, ...others } = await ask({ sdk, cases: ['optional', 'owner', 'legacy'] }, ann.token, threaded);
+  assert.match(String(optional), DECLARE);
+  assert.deepEqual(others, { owner: 1, legacy: 0 });
+  assert.deepEqual(await ask({ cases: ['legacy'] }, webUser.token, checkout), { legacy: 0 });
+});
+
+test('lowering the compatibility brings the older guard back', async () => {
+  await cliAside('policy', 'unset', 'compatibility');
+  await eventually(1, async () => assert.deepEqual(await ask(filter, webUser.token), { optional: 2 }), 60_000);
+  assert.deepEqual(await ask({ cases: ['legacy'] }, webUser.token), { legacy: 4 });
 });

@@ -7,11 +7,12 @@ use std::path::Path;
 
 const FILES: &[(&str, &str)] = &[
     ("advice.js", include_str!("js/advice.js")),
-    ("authored.js", include_str!("js/authored.js")),
+    ("caller.js", include_str!("js/caller.js")),
     ("calls.js", include_str!("js/calls.js")),
     ("child.js", include_str!("js/child.js")),
     ("children.js", include_str!("js/children.js")),
     ("compiled.js", include_str!("js/compiled.js")),
+    ("conditions.js", include_str!("js/conditions.js")),
     ("connections.js", include_str!("js/connections.js")),
     ("direct.js", include_str!("js/direct.js")),
     ("egress.js", include_str!("js/egress.js")),
@@ -19,11 +20,14 @@ const FILES: &[(&str, &str)] = &[
     ("estimates.js", include_str!("js/estimates.js")),
     ("frames.js", include_str!("js/frames.js")),
     ("globals.js", include_str!("js/globals.js")),
+    ("guard.js", include_str!("js/guard.js")),
     ("holds.js", include_str!("js/holds.js")),
     ("instances.js", include_str!("js/instances.js")),
     ("intervals.js", include_str!("js/intervals.js")),
     ("intrinsics.js", include_str!("js/intrinsics.js")),
-    ("legacy.js", include_str!("js/legacy.js")),
+    ("legacy/authored.js", include_str!("js/legacy/authored.js")),
+    ("legacy/child.js", include_str!("js/legacy/child.js")),
+    ("legacy/openid.js", include_str!("js/legacy/openid.js")),
     ("load.js", include_str!("js/load.js")),
     ("loop.js", include_str!("js/loop.js")),
     ("memory.js", include_str!("js/memory.js")),
@@ -34,6 +38,8 @@ const FILES: &[(&str, &str)] = &[
     ("packages.js", include_str!("js/packages.js")),
     ("paths.js", include_str!("js/paths.js")),
     ("printing.js", include_str!("js/printing.js")),
+    ("refusals.js", include_str!("js/refusals.js")),
+    ("removed-apis.js", include_str!("js/removed-apis.js")),
     ("requests.js", include_str!("js/requests.js")),
     ("resources.js", include_str!("js/resources.js")),
     ("root.js", include_str!("js/root.js")),
@@ -58,7 +64,10 @@ const FILES: &[(&str, &str)] = &[
 
 /// Writes the scripts that are not there yet, or are those of another release.
 pub(crate) fn write(folder: &Path) -> io::Result<()> {
-    std::fs::create_dir_all(folder)?;
+    let legacy = folder.join("legacy");
+    std::fs::create_dir_all(&legacy)?;
+    #[cfg(target_os = "linux")]
+    crate::sandbox::open_to_workers(&legacy)?;
     for (name, text) in FILES {
         let path = folder.join(name);
         if !std::fs::read(&path).is_ok_and(|present| present == text.as_bytes()) {

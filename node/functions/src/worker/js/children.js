@@ -4,6 +4,7 @@
  * environment does not name it, because libraries that see a proxy there often use it incorrectly. Threads are routed like this one.
  */
 const childProcess = require('node:child_process');
+const { syncBuiltinESMExports } = require('node:module');
 const path = require('node:path');
 const threads = require('node:worker_threads');
 const { find } = require('./intrinsics');
@@ -36,6 +37,7 @@ function setVariables(variablesFor) {
     };
     Object.assign(childProcess, { [name]: withVariables });
   }
+  syncBuiltinESMExports();
 }
 
 /**

@@ -8,6 +8,7 @@
  * processes.
  */
 const globals = require('./globals');
+const { guard } = require('./guard');
 const holds = require('./holds');
 const { at, includes } = require('./intrinsics');
 const memory = require('./memory');
@@ -111,6 +112,7 @@ const running = new Map();
 /** @type {Array<[number, number, Buffer]>} Frames that wait until the channel is flushed. */
 const deferred = [];
 let hasServed = false;
+let isGuarded = false;
 
 /** @param {Version} version @param {string} why @param {number} type Of the frame that reports it. */
 function exclude(version, why, type = frames.ALONE) {
@@ -197,7 +199,7 @@ function extendOthers(version, ms) {
 /** @param {Version} version @returns {Instance} */
 function newInstance(version) {
   const now = calls.uptimeMs();
-  // `openid.js` watches reads of missing variables through the prototype.
+  // `legacy/openid.js` watches reads of missing variables through the prototype.
   const variables = Object.setPrototypeOf({ ...baseVariables, ...version.environment }, Object.getPrototypeOf(process.env));
   /** @type {Instance} */
   const instance = Object.assign(calls.newScope(version.concurrency, version.timeoutMs, variables), {
@@ -295,13 +297,22 @@ function discard(id) {
   calls.end(call);
 }
 
+/** @param {Version} first All versions in a worker have its compatibility. */
+function startGuard(first) {
+  isGuarded = true;
+  guard(first.environment).startForCalls(() => calls.instance().version);
+  globals.record();
+}
+
 /** @param {number} type @param {number} id @param {Buffer} payload */
 function handle(type, id, payload) {
   if (type === frames.CALL) {
     begin(id, payload);
   } else if (type === frames.DEFINE) {
     const state = { number: id, free: [], lines: [], code: modules.newCode(), loads: 0, isLimited: false, whyAlone: undefined };
-    versions.set(id, { ...JSON.parse(payload.toString()), ...state });
+    const version = { ...JSON.parse(payload.toString()), ...state };
+    versions.set(id, version);
+    if (!isGuarded) startGuard(version);
   } else if (type === frames.FORGET) {
     for (const instance of [...(versions.get(id)?.free ?? [])]) close(instance);
     versions.delete(id);

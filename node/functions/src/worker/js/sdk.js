@@ -9,8 +9,8 @@
 const Module = require('node:module');
 const direct = require('./direct');
 const { acceptObjects } = require('./ejson');
+const { guard } = require('./guard');
 const { endsWith, find, includes, replaceAll, startsWith } = require('./intrinsics');
-const { markEvent } = require('./openid');
 
 /** @type {(name: string) => any} This module has no types. */
 const load = require;
@@ -105,6 +105,7 @@ function open(module, family) {
     /** @type {(config: any, text: string) => unknown} */
     decode(config, text) {
       const response = JSON.parse(text);
+      if (response.warning) console.warn(response.warning);
       return response.code ? family.fail(utils, config, response) : response;
     },
   };
@@ -162,10 +163,10 @@ function replaceCallTransport(module, family) {
 }
 
 /**
- * Marks the events of nested calls (`openid.js`), in any release of the SDK.
+ * Passes the events of nested calls through `guard.js`, in any release of the SDK.
  * @param {NodeJS.Module} module One that `REQUESTER` matches.
  */
-function markEvents(module) {
+function guardEvents(module) {
   /** @type {[any, string]} */
   const [owner, name] = typeof module.exports === 'function' ? [module, 'exports'] : [module.exports, module.exports.default ? 'default' : 'request'];
   const original = owner[name];
@@ -173,7 +174,7 @@ function markEvents(module) {
   /** @param {any[]} values */
   owner[name] = (...values) => {
     const params = values[0]?.params;
-    if (params?.action === INVOKE && typeof params.request_data === 'string') params.request_data = markEvent(params.request_data, String(params.function_name));
+    if (params?.action === INVOKE && typeof params.request_data === 'string') params.request_data = guard().nestedEvent(params.request_data, String(params.function_name));
     return original(...values);
   };
 }
@@ -192,7 +193,7 @@ function start() {
     } catch {
       // A modified or incomplete copy of the SDK keeps its own transport.
     }
-    if (REQUESTER.test(name)) markEvents(this);
+    if (REQUESTER.test(name)) guardEvents(this);
   };
 }
 

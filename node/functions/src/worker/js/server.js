@@ -69,7 +69,7 @@ function variablesOf({ network, preload, python }, { folder: own, server }) {
   const usual = (process.env.PATH ?? '').split(path.delimiter);
   const programs = [process.execPath, python].flatMap((program) => (program ? [path.dirname(program)] : []));
   const options = [...process.execArgv, `--require=${JSON.stringify(path.join(__dirname, 'server-node.js'))}`];
-  const mentionsHeader = require('./sources').mentions(own, /x-wx-(from-)?(open|union)id/i);
+  const findings = require('./guard').guard().examineServer?.(own);
   return {
     PYTHONUNBUFFERED: '1',
     ...process.env,
@@ -79,7 +79,7 @@ function variablesOf({ network, preload, python }, { folder: own, server }) {
     NODE_OPTIONS: [...options, process.env.NODE_OPTIONS ?? ''].join(' '),
     // Node.js processes are routed like a worker instead.
     NODE_USE_ENV_PROXY: '0',
-    YUNBASE_SERVER: JSON.stringify({ network, preload, port: server.port, mentionsHeader }),
+    YUNBASE_SERVER: JSON.stringify({ network, preload, port: server.port, findings }),
   };
 }
 

@@ -1,7 +1,7 @@
 'use strict';
 /*
  * Reads a function's own files before it first runs in a shared worker, for what it might do only during a call, when it is too
- * late to move it to a process of its own. A false match costs only sharing. `openid.js` also depends on what
+ * late to move it to a process of its own. A false match costs only sharing. `legacy/openid.js` also depends on what
  * these files mention.
  */
 const { readFileSync, readdirSync } = require('node:fs');

@@ -7,20 +7,19 @@
  * all of this, so the host checks each frame and each time limit again.
  */
 const calls = require('./calls');
-const children = require('./children');
 const compiled = require('./compiled');
 const connections = require('./connections');
 const direct = require('./direct');
 const frames = require('./frames');
+const { guard } = require('./guard');
 const holds = require('./holds');
 const intervals = require('./intervals');
 const { includes } = require('./intrinsics');
-const legacy = require('./legacy');
 const { load } = require('./load');
 const network = require('./network');
-const openid = require('./openid');
 const packages = require('./packages');
 const printing = require('./printing');
+const removedApis = require('./removed-apis');
 const requests = require('./requests');
 const sdk = require('./sdk');
 const server = require('./server');
@@ -30,8 +29,6 @@ const work = require('./work');
 let target = null;
 /** What START has said. */
 let machine = null;
-/** What ASSIGN has said. */
-let assignment = null;
 /** Set in a shared worker. */
 let instances = null;
 /** Bytes that a result may have. */
@@ -41,35 +38,19 @@ const STORE_COMPILED_AFTER_MS = 1000;
 
 const isPromise = (value) => typeof value?.then === 'function';
 
-/** The variables with which a child process guards the queries that it makes for the running call. */
-function guardVariables(own) {
-  if (!calls.current()?.identity) return {};
-  const code = calls.instance()?.version ?? assignment;
-  return openid.variablesForChild(own, () => (code.mentionsId ??= require('./sources').mentions(code.folder, /(OPEN|UNION)ID|\bopenId\b/)));
-}
-
-/** @type {(code: any, pattern: RegExp) => boolean} Whether the source of a version has a match of a constant pattern. */
-function mentions(code, pattern) {
-  code.matches ??= new Map();
-  if (!code.matches.has(pattern)) code.matches.set(pattern, require('./sources').mentions(code.folder, pattern));
-  return code.matches.get(pattern);
-}
-
 /** Prepares the process: `{environment, network, preload: {folder, names, isAhead}, python, lineBytesMax, logBytesMax, resultBytesMax}`. */
 function start(options) {
   Object.assign(process.env, options.environment);
   machine = options;
   resultBytesMax = options.resultBytesMax;
-  legacy.start();
+  removedApis.start();
   printing.start(options);
-  children.setVariables(guardVariables);
   network.start(options.network);
   requests.start();
   connections.start();
   intervals.start();
   work.start();
   sdk.start();
-  openid.startForCalls(calls);
   compiled.start(options.network.proxyPort !== null, resultBytesMax);
   const loaded = compiled.begin();
   if (options.preload !== null) packages.offer(options.preload);
@@ -79,7 +60,6 @@ function start(options) {
 
 /** Loads the function: `{folder, module, member, environment, concurrency, timeoutMs, allowedHosts, server}`. */
 async function assign(options) {
-  assignment = options;
   Object.assign(process.env, options.environment);
   calls.start(options.concurrency, options.timeoutMs);
   machine.network.allowedHosts = options.allowedHosts;
@@ -89,6 +69,7 @@ async function assign(options) {
       await server.start(machine, options);
       return frames.send(frames.LOADED, 0, '');
     }
+    guard().startForCalls(() => options);
     const loaded = compiled.begin();
     target = await load(options);
     frames.send(frames.LOADED, 0, '');
@@ -105,7 +86,7 @@ function succeed(call, value, isAwaited, isUrgent = false) {
   let json;
   let problem = '';
   try {
-    json = openid.resultJson(call, value);
+    json = guard().resultJson(call, value);
     if (json === undefined) problem = `a ${typeof value} is not JSON`;
   } catch (error) {
     // A circle, a BigInt, a `toJSON` that throws, or more text than a string can hold.
@@ -156,7 +137,7 @@ function invoke(id, payload, instance) {
       context.environment = environment;
       context.environ = environ(identity);
       const text = payload.toString('utf8', contextEnd);
-      const event = openid.parseEvent(text, identity.TCB_SOURCE, (pattern) => mentions(instance?.version ?? assignment, pattern));
+      const event = guard().parseEvent(text, identity.TCB_SOURCE);
       const { module, member } = instance?.target ?? target;
       const answer = (error, value) => (error ? fail(call, error) : succeed(call, value, false, true));
       holds.begin(call, context);

@@ -7,7 +7,7 @@
  * writes those members and its own event lacks them.
  */
 
-const { endsWith, includes } = require('./intrinsics');
+const { endsWith, includes } = require('../intrinsics');
 
 const NOTICE = '(result|return)_?code|trade_?state|refund_?status';
 const MESSAGE = '\\b(MsgType|Event|FromUserName|OutTradeNo|GoodsInfo|WeChatPayInfo)\\b';

@@ -1,0 +1,44 @@
+'use strict';
+// The field names, errors and warnings that the rules on undefined conditions have in common.
+
+/** @typedef {import('./conditions').Dropped} Dropped */
+
+/** The node looks for these words in a failed call, for `doctor`. */
+const DECLARE = ', or set the variable OPENID_OPTIONAL to true';
+const RUN_AS_USER = 'to run the function as a user, use `yunbase fn invoke --as USER`';
+/** What a call lacks, and the remedy. */
+const LACKS = {
+  openid: 'no OPENID, so test for that first, or admit only WeChat users to the function',
+  unionid: 'no UNIONID, so test for that first',
+  idInEvent: 'no OPENID in its event, so send objects as the event and as its `userInfo`',
+  notice: 'no notice from WeChat, so test SOURCE first',
+  user: `no user, so it cannot write with that condition; ${RUN_AS_USER}`,
+  knownCaller: 'no OPENID in a thread or outside its handler',
+};
+
+/** @type {(dropped: Dropped) => boolean} */
+const isOnOpenid = ({ path }) => path.some((name) => /open_?ids?$/i.test(name));
+
+/** @type {(dropped: Dropped) => boolean} */
+const isOnUnionid = ({ path }) => path.some((name) => /union_?ids?$/i.test(name));
+
+/** @type {(dropped: Dropped) => string} */
+const problemOf = ({ path }) => `${path.length > 0 ? `the condition on \`${path.join('.')}\`` : 'a condition'} is undefined, and would match the documents of all users`;
+
+/**
+ * @param {Dropped} dropped
+ * @param {string} lack
+ * @param {boolean} [isDeclarable] Whether `OPENID_OPTIONAL` would allow the condition.
+ */
+function refusal(dropped, lack, isDeclarable) {
+  const message = `${problemOf(dropped)}; this call has ${lack}; if the condition is an optional filter, omit it when it has no value`;
+  return Object.assign(new Error(isDeclarable ? message + DECLARE : message), { code: 'INVALID_PARAM' });
+}
+
+/** @type {(dropped: Dropped, call: import('./caller').Notes) => void} Warns once in a privileged call. */
+function warn(dropped, call) {
+  if (!call.hasWarnedOfId) console.warn(`${problemOf(dropped)}; if that is intended, omit the condition; ${RUN_AS_USER}`);
+  call.hasWarnedOfId = true;
+}
+
+module.exports = { LACKS, isOnOpenid, isOnUnionid, refusal, warn };
