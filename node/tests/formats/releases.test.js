@@ -17,11 +17,12 @@ const { archived, backup, backupCommand, bootstrap, cli, enterScratch, execute, 
 const checks030 = require('./release-0.3.0/checks');
 const checks040 = require('./release-0.4.0/checks');
 const { assertRecoveredFiles, recover } = require('./release-0.4.0/recovery');
+const checks050 = require('./release-0.5.0/checks');
 const { HTTP_ADDRESS } = require('./server');
 
 const { COPY_ENV, DELETED_ENV, ENV, FUTURE_ENV, KEY, PURGED_ENV, STAGES } = content;
 /** The checks of what each release adds to the contents of 0.2.0. */
-const RELEASES = { '0.2.0': {}, '0.3.0': checks030, '0.4.0': checks040 };
+const RELEASES = { '0.2.0': {}, '0.3.0': checks030, '0.4.0': checks040, '0.5.0': checks050 };
 /** The generated values of the release that is unpacked. */
 let expected;
 /** Whether that release prefixed redirects and inferred the types of undeclared CSV. */
@@ -175,7 +176,8 @@ for (const [release, added] of Object.entries(RELEASES)) {
       await cli('env', 'delete', DELETED_ENV, '--yes');
       await rpc('Upgrades/FinalizeUpgrade');
       await rpc('Deletions/RestoreEnvironment', { name: DELETED_ENV });
-      for (const env of [ENV, FUTURE_ENV, DELETED_ENV]) await assertSwitches(env);
+      for (const env of [ENV, DELETED_ENV]) await assertSwitches(env);
+      await (added.assertFinalized?.() ?? assertSwitches(FUTURE_ENV));
       await cli('env', 'create', 'later');
       await assertSwitches('later', false);
     });

@@ -8,7 +8,7 @@ const path = require('node:path');
 const { after, test } = require('node:test');
 const { broken, record } = require('./surface');
 
-for (const release of ['0.2.0', '0.3.0', '0.4.0']) {
+for (const release of ['0.2.0', '0.3.0', '0.4.0', '0.5.0']) {
   test(`the public items of ${release} are unchanged`, () => {
     const missing = broken(fs.readFileSync(path.join(__dirname, `${release}.txt`), 'utf8'), path.join(__dirname, '../../..'));
     assert.ok(missing.length === 0, `programs written against ${release} depend on these, which were changed or removed:\n${missing.join('\n')}`);

@@ -11,7 +11,7 @@ const previous = require('../release-0.3.0/checks');
 const { APP, OUTSIDE_URL } = require('../release-0.3.0/content');
 const { cloudPay, payRecords, withOutside } = require('../release-0.3.0/outside');
 const content = require('./content');
-const { RECOVERY_FILE, configure } = require('./recovery');
+const { configure, recoveryFileIn } = require('./recovery');
 const { accessToken, makeCalls, pushVirtualPayment } = require('./requests');
 
 /** @typedef {import('../release-0.3.0/checks').Checks} Checks */
@@ -128,5 +128,5 @@ module.exports = {
   configure,
   environment: { ...previous.environment, ...environment },
   expiring: { ...previous.expiring, ...expiring },
-  recoveryFile: RECOVERY_FILE,
+  recoveryFile: recoveryFileIn(__dirname),
 };

@@ -10,10 +10,12 @@ const { BACKUP_PASSWORD, REPOSITORY } = require('../release-0.2.0/content');
 const { SETTINGS, cleanEnvironment, requiredVariable, serve } = require('../server');
 const { MASTER_KEY, PASSPHRASE } = require('./content');
 
-const RECOVERY_FILE = path.join(__dirname, 'yunbase.recovery');
 const CONFIG_FILE = '/proc/self/cwd/yunbase.toml';
 const MASTER_KEY_FILE = '/proc/self/cwd/master.key';
 const MASTER_KEY_SETTING = `master_key_file = "${MASTER_KEY_FILE}"`;
+
+/** @param {string} folder */
+const recoveryFileIn = (folder) => path.join(folder, 'yunbase.recovery');
 
 /** @type {(args: string[], variables?: Record<string, string>) => Promise<string>} */
 const recovery = (args, variables) =>
@@ -42,4 +44,4 @@ function assertRecoveredFiles() {
   for (const line of [MASTER_KEY_SETTING, `audit_retention_days = ${SETTINGS.YUNBASE_AUDIT_RETENTION_DAYS}`]) assert.ok(lines.includes(line), line);
 }
 
-module.exports = { RECOVERY_FILE, assertRecoveredFiles, configure, recover, save };
+module.exports = { assertRecoveredFiles, configure, recover, recoveryFileIn, save };

@@ -15,7 +15,7 @@ const { AI_KEY, APP, PUSH, SENDER, SENDER_SECRET } = require('../release-0.3.0/c
 const { cloudPay, payRecords } = require('../release-0.3.0/outside');
 const { additions: previous, inFuture, pay, placeOrder } = require('../release-0.3.0/write');
 const content = require('./content');
-const { RECOVERY_FILE, configure, save } = require('./recovery');
+const { configure, recoveryFileIn, save } = require('./recovery');
 const { accessToken, makeCalls, pushVirtualPayment } = require('./requests');
 
 const { ERASURES, OPENIDS, ORDER_FEN, REFUND_FEN } = content;
@@ -71,8 +71,8 @@ async function writeCalls(userToken) {
 }
 
 /** @param {string} order @param {string} number @param {string} [callback] */
-async function refund(order, number, callback) {
-  const request = { out_trade_no: order, out_refund_no: number, total_fee: ORDER_FEN, refund_fee: REFUND_FEN, function_name: callback };
+async function refund(order, number, callback, fen = REFUND_FEN) {
+  const request = { out_trade_no: order, out_refund_no: number, total_fee: ORDER_FEN, refund_fee: fen, function_name: callback };
   assert.ok((await cloudPay('refund', request)).refund_id);
 }
 
@@ -91,7 +91,8 @@ async function writePayments() {
   await deliver(pay.completeRefund('settled-refund'));
 
   const held = await paid('held-order');
-  await refund('held-order', 'silent-refund');
+  // From 0.5.0, only a full refund holds a payment. In the files of 0.4.0, this one is of REFUND_FEN.
+  await refund('held-order', 'silent-refund', undefined, ORDER_FEN);
   assert.equal(await pay.send(held), 204);
   await retry(async () => assert.match((await pending())[0].lastError, /^held/));
 
@@ -142,16 +143,21 @@ async function lasting() {
   return { ...earlier, erasedUids };
 }
 
-/** The erasures follow all stages, so a restore of any stage must repeat them. */
-async function last() {
+/** The erasures follow all stages, so a restore of any stage must repeat them. @param {string} destination */
+async function last(destination) {
   for (const [user, keep] of Object.entries(ERASURES)) await rpc('PersonalData/EraseUser', { env: ENV, user, keep });
   await writePolicy(COPY_ENV);
   await rpc('Restores/SetTransferSettings', { settings: content.TRANSFER_SETTINGS });
-  await save(RECOVERY_FILE);
+  await save(recoveryFileIn(destination));
   const changed = Date.now();
   const drills = await previous.last();
   for (const env of [ENV, COPY_ENV]) await archived(changed, env);
   return drills;
 }
 
-write(__dirname, { ...previous, configure, expiring, lasting, last });
+/** @param {string} destination */
+const additions = (destination) => ({ ...previous, configure, expiring, lasting, last: () => last(destination) });
+
+if (require.main === module) write(__dirname, additions(__dirname));
+
+module.exports = { additions };
