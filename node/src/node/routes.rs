@@ -295,11 +295,13 @@ fn overload(
 ) -> gateway::Overload {
     let (enforcer, connections) = (services.enforcer.clone(), services.connections.clone());
     let connections_max = node.config.connections_max.min(connections.total_max());
+    let held = services.functions.held().clone();
     gateway::Overload {
         state,
         salt: node.identity.cluster_id.clone(),
         sharing: Box::new(move |env| enforcer.waiting(env)),
         lacks_connections: Box::new(move || connections.open() > connections_max / 4 * 3),
+        explain: Box::new(move |env, function, message| held.explain(env, function, message)),
         refusals: services.refusals.clone(),
     }
 }

@@ -6,9 +6,10 @@ const assert = require('node:assert/strict');
 
 const ORIGIN = 'https://shop.example';
 const REQUESTS_MAX = 512;
-require('../js/own-cluster')({ portOffset: 490, count: 1, env: { YUNBASE_CONCURRENT_REQUESTS_MAX: String(REQUESTS_MAX) } });
-const { call, cli, db, deploy, nextNode, pause } = require('./harness');
+require('../js/own-cluster')({ portOffset: 490, count: 1, env: { YUNBASE_CONCURRENT_REQUESTS_MAX: String(REQUESTS_MAX), YUNBASE_FUNCTIONS_WORKERS_MAX: '4' } });
+const { call, cli, cliAside, db, deploy, nextNode, pause } = require('./harness');
 const { newUser } = require('./callers');
+const { until } = require('../lib/wait');
 
 const HOLDS = `const db = require('@cloudbase/node-sdk').init().database();
 let released;
@@ -55,4 +56,53 @@ test('a full queue refuses further calls, leaves room for other requests, and is
   assert.equal(await call('holds', { n: 1 }, { token }), 1);
   assert.match(await (await fetch(`${nextNode()}/metrics`)).text(), /overload_refusals_total\{bottleneck="function"\} [1-9]/);
   assert.throws(() => cli('doctor', '-o', 'json'), (error) => /function_overloaded/.test(error.stdout + error.message));
+});
+
+const CONNECTS = `const [net, { once }] = [require('net'), require('events')];
+const server = net.createServer((peer) => peer.pipe(peer)).listen(0, '127.0.0.1').unref();
+const listening = once(server, 'listening');
+let socket;
+exports.main = async () => {
+  await listening;
+  socket ??= net.connect(server.address().port, '127.0.0.1');
+  socket.write('ping');
+  await once(socket, 'data');
+};`;
+const STARTS = `const app = require('@cloudbase/node-sdk').init();
+exports.main = async () => { app.callFunction({ name: 'slow' }).catch(() => {}); };`;
+const SLOW = 'exports.main = () => new Promise((resolve) => setTimeout(resolve, 58_000));';
+
+/** Calls a function until both its queue and the gateway have refused a call for `cause`. Returns those messages and the findings of `doctor`. */
+async function overload(name, cause) {
+  const [{ token }, stop, messages] = [await newUser(), new AbortController(), new Map()];
+  await call(name, {}, { token });
+  const send = async () => {
+    const headers = { authorization: `Bearer ${token}` };
+    const response = await fetch(`${nextNode()}/v1/functions/${name}`, { method: 'POST', headers, signal: AbortSignal.any([stop.signal]) });
+    const text = await response.text();
+    if (response.status === 429 && cause.test(text)) messages.set(/has not started/.test(text), text);
+  };
+  await until(() => {
+    for (let count = 0; count < 20; count++) send().catch(() => {});
+    return messages.size === 2;
+  }).finally(() => stop.abort());
+  const { stdout } = await cliAside('doctor', '-o', 'json').catch((failure) => failure);
+  const about = (wanted) => JSON.parse(stdout).filter(({ subject }) => subject === wanted).map(({ check, fix }) => `${check}: ${fix}`).join('\n');
+  return { messages: [...messages.values()], about, stdout };
+}
+
+test('a refusal and doctor name an open connection, and no setting that is on', async () => {
+  cli('policy', 'set', 'shared_workers=true', 'hold_connections=true');
+  deploy({ connects: { source: CONNECTS, timeout: 60 } });
+  const { messages, about, stdout } = await overload('connects', /a connection.*callbackWaitsForEmptyEventLoop = false/);
+  assert.match(about('connects'), /^held_by_connection: .*callbackWaitsForEmptyEventLoop = false.*$/);
+  assert.doesNotMatch(messages.join() + stdout, /shared_workers/);
+});
+
+test('a refusal and doctor name work that was not awaited, and shared workers', async () => {
+  cli('policy', 'set', 'shared_workers=false');
+  deploy({ starts: { source: STARTS, timeout: 60 }, slow: { source: SLOW, timeout: 60, concurrency: 50 } });
+  const { about } = await overload('starts', /did not await.*`shared_workers`/);
+  assert.match(about('starts'), /^held_by_work: .*$/);
+  assert.match(about('shared_workers'), /^capacity_setting_off: .*shared_workers=true/);
 });

@@ -47,6 +47,8 @@ const RETRY_MUCH_LATER_S: &str = "30";
 const GLOBAL_TASKS_MAX: usize = 16;
 const ROUND_REPEATS_MAX: usize = 8;
 
+type Explain = dyn Fn(&str, &str, &mut String) + Send + Sync;
+
 /// What overload control needs from the node.
 pub struct Overload {
     /// The state of the routes behind it.
@@ -57,6 +59,8 @@ pub struct Overload {
     pub sharing: Box<dyn Fn(&str) -> usize + Send + Sync>,
     /// Whether few connections are left.
     pub lacks_connections: Box<dyn Fn() -> bool + Send + Sync>,
+    /// Given an environment and a function, adds the cause of its overload to a message.
+    pub explain: Box<Explain>,
     /// Where refusals are counted.
     pub refusals: Arc<Refusals>,
 }
@@ -302,7 +306,11 @@ impl Ticket {
                 RETRY_AFTER_S
             }
         });
-        refusal::failure(self.protocol, parts, bottleneck)
+        let mut failure = refusal::failure(self.protocol, parts, bottleneck);
+        if bottleneck == Bottleneck::Function {
+            (node.explain)(env, function, &mut failure.message);
+        }
+        failure
     }
 
     /// Returns whether the request was refused.

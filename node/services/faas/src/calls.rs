@@ -296,8 +296,13 @@ impl Calls {
             code.clone(),
         );
         let called = runner.call_observed(&runnable.worker, invocation, Some(late_output), arrived);
-        let outcome;
+        let mut outcome;
         (outcome, *observed) = called.await;
+        if let Err(error) = &mut outcome
+            && let Reason::Overloaded(why) | Reason::NotStarted(why) = &mut error.reason
+        {
+            parts.sharing.held().explain(&call.env, &call.function, why);
+        }
         let slow = SlowCall::of(scans, &outcome, *observed);
         let is_logged = match &outcome {
             Err(error) if matches!(error.reason, Reason::Overloaded(_)) => {

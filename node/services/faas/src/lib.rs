@@ -25,6 +25,7 @@ mod fences;
 mod first_attempts;
 mod handlers;
 mod hosts;
+mod held;
 mod identity;
 mod in_use;
 mod legacy;
@@ -60,6 +61,8 @@ pub use changes::position as change_log_position;
 pub use deployed::Deployed;
 pub use engine::{EngineConfig, EngineOptions};
 pub use handlers::Handler;
+#[doc(hidden)]
+pub use held::Held;
 pub use peer_client::PeerFunctions;
 pub use service::FunctionService;
 #[doc(hidden)]
@@ -68,6 +71,8 @@ pub use start::{FunctionDependencies, NodeFunctions};
 pub use timers::TimerAhead;
 #[doc(hidden)]
 pub use yunbase_functions::host::CHECK_PREFIX as HOST_CHECK_PREFIX;
+#[doc(hidden)]
+pub use yunbase_functions::runner::Holder;
 
 /// The hidden subcommand that sandboxes a worker.
 pub const SANDBOX_COMMAND: &str = "function-sandbox";

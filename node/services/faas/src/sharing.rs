@@ -20,6 +20,7 @@ use yunbase_functions::package::settings::{OVERRIDES_FILE, SHARED_WORKER, shared
 
 use crate::deploy::Live;
 use crate::engine::Engine;
+use crate::held::Held;
 use crate::packages::Packages;
 use crate::permissions;
 use crate::registry::{Runnable, worker_compatibility, worker_id};
@@ -62,6 +63,7 @@ struct Inner {
     map: SharedMap,
     packages: Packages,
     engine: Engine,
+    held: Held,
     /// Whether a package allows it, by digest.
     allowed: Cache<String, bool>,
 }
@@ -69,11 +71,16 @@ struct Inner {
 impl Sharing {
     pub(crate) fn new(map: SharedMap, packages: Packages, engine: Engine) -> Self {
         Self(Arc::new(Inner {
+            held: Held::new(map.clone(), engine.clone()),
             map,
             packages,
             engine,
             allowed: Cache::new(PACKAGES_MAX),
         }))
+    }
+
+    pub(crate) fn held(&self) -> &Held {
+        &self.0.held
     }
 
     /// The group whose workers a version may share. Its package must be ready.

@@ -422,6 +422,12 @@ impl NodeFunctions {
         Ok(sharing.with_late_timers(&scope.env, lives))
     }
 
+    /// The functions whose answered calls keep further calls out.
+    #[doc(hidden)]
+    pub fn held(&self) -> &crate::Held {
+        self.calls.parts().sharing.held()
+    }
+
     /// The timers of an environment that a wrong clock has moved into the future.
     #[doc(hidden)]
     pub async fn timers_ahead(&self, scope: &Scope) -> Result<Vec<TimerAhead>, Failure> {

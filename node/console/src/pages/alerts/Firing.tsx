@@ -27,6 +27,8 @@ function placeOf({ kind, node, env, subject }: Alert): { to: Target; env?: strin
       return { to: ['wechat', 'notices'], env };
     case 'notices_refused':
       return { to: ['wechat', 'refused'], env };
+    case 'outside_calls_paused':
+      return { to: ['policy'], env };
     case 'timer_ahead':
     case 'function_failing':
       return { to: ['functions', subject, 'logs'], env };

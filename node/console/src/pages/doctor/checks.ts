@@ -19,6 +19,8 @@ export function placeOfFix({ check, subject }: Finding): Target | undefined {
     case 'unsigned_file_urls':
     case 'no_user_quota':
     case 'triggers_paused':
+    case 'outside_calls_paused':
+    case 'capacity_setting_off':
     case 'pay_callback_open':
     case 'pay_callee_open':
     case 'callback_relayed':

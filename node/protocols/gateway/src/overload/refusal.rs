@@ -108,7 +108,7 @@ pub(super) fn failure(protocol: Protocol, parts: &Parts, bottleneck: Bottleneck)
 
 /// Whether it is from [`failure`].
 pub(crate) fn is_refusal(failure: &Failure) -> bool {
-    [OF_NODE, OF_FUNCTION].contains(&failure.message.as_str())
+    failure.message == OF_NODE || failure.message.starts_with(OF_FUNCTION)
 }
 
 /// Counts a request that no handler has seen, and responds as its handler would.
