@@ -66,7 +66,7 @@ test('a dry run changes nothing, and its diff is what a real run does', () => {
   const { 'miniprogram/wx-cloud.js': client, 'miniprogram/wx-cloud.wxs': viewModule, ...rest } = contents(project);
   assert.deepEqual(rest, contents(patched));
   assert.match(client + viewModule, /^\/\*! yunbase/);
-  assert.deepEqual(JSON.parse(rest['yunbase.json']), { aliases: ['shop-1a2b3c'], httpPaths: 'relative', preset: 'production', policy: { shared_workers: true, auto_indexes: true, prefix_redirects: true, strict_callbacks: true, hold_connections: true, 'env.result_bytes': '4GiB', invoke_default: "auth.loginType == 'WECHAT'" }, collections: { teas: {} } });
+  assert.deepEqual(JSON.parse(rest['yunbase.json']), { aliases: ['shop-1a2b3c'], httpPaths: 'relative', preset: 'production', policy: { compatibility: '0.6', invoke_default: "auth.loginType == 'WECHAT'" }, collections: { teas: {} } });
   assert.deepEqual(json(...words).changes, []);
 });
 
@@ -175,7 +175,8 @@ test('the suggested rules show users their own documents and no others', async (
   });
   const report = json('migrate', project, '--url', url, '--env', 'rules');
   const declared = JSON.parse(contents(project)['yunbase.json']);
-  assert.deepEqual(declared.policy, { shared_workers: true, auto_indexes: true, prefix_redirects: true, strict_callbacks: true, hold_connections: true, 'env.result_bytes': '4GiB', invoke_default: "auth.loginType == 'WECHAT'", 'invoke.buy': "auth.loginType == 'WECHAT'", 'invoke.paid': false });
+  assert.deepEqual(declared.policy, { compatibility: '0.6', invoke_default: "auth.loginType == 'WECHAT'", 'invoke.buy': "auth.loginType == 'WECHAT'" });
+  assert.deepEqual(declared.functions, { paid: { callers: ['@wechat'] } });
   assert.deepEqual(declared.collections.sessions, { rules: 'ADMINONLY' });
   const apply = ['migrate', project, '--url', url, '--env', 'rules', '--apply', report.edits.map(({ id }) => id).join()];
   assert.match(json(...apply, '--dry-run').diff, /^\+.*"invoke\.buy": false/m);
@@ -196,7 +197,7 @@ test('the suggested rules show users their own documents and no others', async (
     const { cloud } = phone.wx;
     return { cloud, db: cloud.database(), openid: (await cloud.callFunction({ name: 'buy' })).result };
   }));
-  await assert.rejects(ann.cloud.callFunction({ name: 'paid' }), /invoke\.paid/);
+  await assert.rejects(ann.cloud.callFunction({ name: 'paid' }), /callers/);
   yunbase('db', 'insert', 'orders', JSON.stringify({ buyer: bob.openid }), ...env);
   await ann.db.collection('mail').add({ data: { from: ann.openid, to: bob.openid } });
   for (const [name, filter] of [['orders', { buyer: bob.openid }], ['mail', { to: bob.openid }]]) {

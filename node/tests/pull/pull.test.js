@@ -152,7 +152,7 @@ test('settings go to yunbase.json and variables to the cluster, and later change
     aliases: [vendor.env],
     httpPaths: 'relative',
     preset: 'production',
-    policy: { shared_workers: true, auto_indexes: true, prefix_redirects: true, strict_callbacks: true, hold_connections: true, 'env.result_bytes': '4GiB', invoke_default: "auth.loginType == 'WECHAT'", 'invoke.pay': 'true', 'invoke.sweep': 'false' },
+    policy: { compatibility: '0.6', invoke_default: "auth.loginType == 'WECHAT'", 'invoke.pay': 'true', 'invoke.sweep': 'false' },
     files: { rules: 'ADMINONLY' },
     collections: {
       odd: { rules: 'ADMINONLY', indexes: [byOwner] },

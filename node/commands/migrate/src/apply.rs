@@ -11,8 +11,8 @@ use crate::project_file;
 use crate::report::{Edit, Report};
 use crate::tree::Tree;
 
-/// The length of the longest path of an edit, `collections.NAME.rules`.
-const PATH_MAX: usize = 3;
+/// The length of the longest path of an edit, `functions.NAME.envVariables.VARIABLE`.
+const PATH_MAX: usize = 4;
 
 /// Runs `plan`, and again with the edits that `ids` name, so that the report shows only what is left.
 pub(crate) fn plan_with(

@@ -40,16 +40,26 @@ pub(crate) fn has_route(layout: &Layout, function: &str, path: &str) -> bool {
 /// Sets a member of the project file, unless it is there. A file of another shape is refused later.
 fn add(tree: &mut Tree, layout: &Layout, member: &[&str], value: &Value) -> Result<(), CliError> {
     let path = child(&layout.project, project_file::NAME);
-    let file = tree.json(&path)?;
-    if member
-        .iter()
-        .try_fold(&file, |object, name| object.get(name))
-        .is_some()
-    {
+    if project_file::has(&tree.json(&path)?, member) {
         return Ok(());
     }
     let text = tree.current(&path)?.unwrap_or_default();
     project_file::set(&text, member, Some(value)).map_or(Ok(()), |text| tree.stage(&path, text))
+}
+
+/// Like [`add`], for a member that can make requests fail.
+fn add_or_offer(
+    tree: &mut Tree,
+    layout: &Layout,
+    member: &[&str],
+    value: &Value,
+    findings: &mut Vec<Finding>,
+) -> Result<(), CliError> {
+    let file = tree.json(&child(&layout.project, project_file::NAME))?;
+    if !project_file::has(&file, member) && layout.saved.allow_or_offer(member, value, findings) {
+        add(tree, layout, member, value)?;
+    }
+    Ok(())
 }
 
 /// Says where the functions are.
@@ -135,7 +145,13 @@ pub(crate) fn stage_routes(
         if let Some(name) =
             name.filter(|name| known(name).is_some() && command.option(&["--httpFn"]).is_some())
         {
-            add(tree, layout, &["functions", name, "type"], &json!("HTTP"))?;
+            add_or_offer(
+                tree,
+                layout,
+                &["functions", name, "type"],
+                &json!("HTTP"),
+                findings,
+            )?;
         }
         routes.extend(command.route().map(|path| Route {
             function: name.map(str::to_owned),
@@ -207,7 +223,9 @@ pub(crate) fn stage_collections(
             continue;
         }
         survey.collections.insert(name.to_owned());
-        add(tree, layout, &["collections", name], &json!({}))?;
+        if !survey.declared_rules.contains_key(name) {
+            add(tree, layout, &["collections", name], &json!({}))?;
+        }
         let listed = || items(&declared["createIndexes"]).chain(items(&declared["indexes"]));
         let indexes: Vec<Value> = listed().filter_map(cloudbaserc::index).collect();
         if indexes.len() < listed().count() {
@@ -226,11 +244,12 @@ pub(crate) fn stage_collections(
             );
         }
         if !indexes.is_empty() {
-            add(
+            add_or_offer(
                 tree,
                 layout,
                 &["collections", name, "indexes"],
                 &indexes.into(),
+                findings,
             )?;
         }
     }

@@ -10,6 +10,7 @@ use yunbase_cli::exit::Exit;
 use yunbase_cli::failure::CliError;
 use yunbase_project::deploy::outline::Outline;
 
+use crate::project_file::{self, Saved};
 use crate::tree::{Tree, child, extension, file_name, is_within, parent, resolve};
 
 pub(crate) const PROJECT_CONFIG: &str = "project.config.json";
@@ -86,6 +87,7 @@ pub(crate) struct Layout {
     /// The folder in which `yunbase deploy` would find one more function.
     pub(crate) new_function_root: String,
     pub(crate) outline: Outline,
+    pub(crate) saved: Saved,
     pub(crate) appid: Option<String>,
 }
 
@@ -131,9 +133,11 @@ impl Layout {
             functions: BTreeMap::new(),
             new_function_root: String::new(),
             outline: Outline::default(),
+            saved: Saved::default(),
             appid: appids.find(is_appid).map(str::to_owned),
         };
         layout.choose_project(tree)?;
+        layout.saved = Saved::read(tree, child(&layout.project, project_file::NAME));
         layout.read_functions(tree)?;
         layout.find_other_apps(tree, &declared)?;
         Ok(layout)

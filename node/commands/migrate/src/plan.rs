@@ -73,8 +73,8 @@ pub(crate) fn plan(
         survey.adjust(export, options, &existing, &mut findings);
         survey
             .files
-            .settle(&commands, export, &existing, &mut findings);
-        project_file::stage(&mut tree, &path, &survey)?;
+            .settle(&layout.saved, &commands, export, &existing, &mut findings);
+        project_file::stage(&mut tree, &layout.saved, &survey, &mut findings)?;
         inferred::stage_collections(&mut tree, &layout, &mut survey, &mut findings)?;
     }
     last_steps.extend(layout.report_other_apps(&tree, &mut findings));

@@ -1,37 +1,115 @@
 //! Creates `yunbase.json`, or edits it. The user's other members, comments and layout stay.
+//!
+//! Only the first migration writes members that can refuse a request. Later ones offer them, because the project may be in service.
 
 use jsonc_parser::ParseOptions;
 use jsonc_parser::cst::{CstInputValue, CstObject, CstObjectProp, CstRootNode};
 use serde_json::{Value, json};
-use yunbase_base::policy::names::{
-    AUTO_INDEXES, ENV_RESULT_BYTES, HOLD_CONNECTIONS, PREFIX_REDIRECTS, SHARED_WORKERS,
-    STRICT_CALLBACKS,
-};
+use yunbase_base::policy::Compatibility;
+use yunbase_base::policy::names::COMPATIBILITY;
 use yunbase_cli::failure::CliError;
+use yunbase_cli::language::Text;
 
+use crate::install::CLIENT;
+use crate::report::Finding;
+use crate::script::has_code;
 use crate::survey::{CLOSED, Survey};
 use crate::text::{BYTE_ORDER_MARK, line_ending};
-use crate::tree::Tree;
+use crate::tree::{Tree, file_name};
+use crate::web::WRAPPER;
 
 pub(crate) const NAME: &str = "yunbase.json";
 
 /// Stands in for a blank line during an edit, because the library removes those next to a bracket.
 const BLANK_LINE: &str = "//\u{1}";
 
-/// Stages the file at `path` with the aliases, collections and policy that it lacks.
-pub(crate) fn stage(tree: &mut Tree, path: &str, survey: &Survey) -> Result<(), CliError> {
+const WITHHELD: Text = Text::fixed(
+    "the code suggests these settings. They were not written, because the project may be in service and they could refuse requests that work now; apply those that fit",
+    "根据代码，建议使用这些设置。项目可能已经上线，而它们可能拒绝目前正常的请求，因此没有写入；请应用其中合适的设置",
+);
+
+/// The project file as it was before this run.
+#[derive(Debug, Default)]
+pub(crate) struct Saved {
+    path: String,
+    /// `None` in the first migration.
+    content: Option<Value>,
+}
+
+impl Saved {
+    /// `init` and `migrate` have always written a preset. If the owner has removed it, the installed client remains.
+    pub(crate) fn read(tree: &Tree, path: String) -> Self {
+        let has_client = |file: &str| {
+            file_name(file) == CLIENT || (has_code(file) && tree.read_lossy(file).contains(WRAPPER))
+        };
+        let content = tree.json(&path).ok().filter(|file| {
+            file.get("preset").is_some() || (tree.has(&path) && tree.files().any(has_client))
+        });
+        Self { path, content }
+    }
+
+    pub(crate) fn is_first_run(&self) -> bool {
+        self.content.is_none()
+    }
+
+    /// Whether this run may choose a member that can refuse requests. It may choose again one that `--pull` has removed.
+    pub(crate) fn may_choose(&self, member: &[&str]) -> bool {
+        self.content.as_ref().is_none_or(|file| has(file, member))
+    }
+
+    /// Like [`Self::may_choose`], but offers the value if it may not be written.
+    pub(crate) fn allow_or_offer(
+        &self,
+        member: &[&str],
+        value: &Value,
+        findings: &mut Vec<Finding>,
+    ) -> bool {
+        let is_allowed = self.may_choose(member);
+        if !is_allowed {
+            let finding = Finding::new(&self.path, None, "rules", WITHHELD);
+            findings.push(
+                finding
+                    .about(&member.join("."))
+                    .offer(member, value.clone()),
+            );
+        }
+        is_allowed
+    }
+}
+
+pub(crate) fn has(file: &Value, member: &[&str]) -> bool {
+    let found = member
+        .iter()
+        .try_fold(file, |object, name| object.get(name));
+    found.is_some()
+}
+
+/// Stages the file with the aliases, collections, policy and lists of callers that it lacks.
+pub(crate) fn stage(
+    tree: &mut Tree,
+    saved: &Saved,
+    survey: &Survey,
+    findings: &mut Vec<Finding>,
+) -> Result<(), CliError> {
+    let path = &saved.path;
     let existing = tree.json(path)?;
     let text = tree.current(path)?.unwrap_or_default();
-    let merged = merge(text, &existing, survey).ok_or_else(|| {
+    let merged = merge(text, &existing, saved, survey, findings).ok_or_else(|| {
         CliError::failed(format!(
-            "{} must be an object in which `aliases` is an array and `collections` and `policy` are objects",
+            "{} must be an object in which `aliases` is an array and `collections`, `functions` and `policy` are objects",
             tree.display(path)
         ))
     })?;
     tree.stage(path, merged)
 }
 
-fn merge(mut text: String, existing: &Value, survey: &Survey) -> Option<String> {
+fn merge(
+    mut text: String,
+    existing: &Value,
+    saved: &Saved,
+    survey: &Survey,
+    findings: &mut Vec<Finding>,
+) -> Option<String> {
     let known = existing["aliases"]
         .as_array()
         .map_or(&[][..], Vec::as_slice);
@@ -45,25 +123,21 @@ fn merge(mut text: String, existing: &Value, survey: &Survey) -> Option<String> 
         }
     }
     let mut add = |path: &[&str], value: Value| {
-        if path
-            .iter()
-            .try_fold(existing, |object, name| object.get(name))
-            .is_none()
-        {
+        if !has(existing, path) {
             text = set(&text, path, Some(&value))?;
         }
         Some(())
     };
-    add(&["httpPaths"], json!("relative"))?;
-    add(&["preset"], json!("production"))?;
-    add(&["policy", SHARED_WORKERS], json!(true))?;
-    // A project with a preset may be deployed already, and its behaviour must not change.
-    if existing.get("preset").is_none() {
-        add(&["policy", AUTO_INDEXES], json!(true))?;
-        add(&["policy", PREFIX_REDIRECTS], json!(true))?;
-        add(&["policy", STRICT_CALLBACKS], json!(true))?;
-        add(&["policy", HOLD_CONNECTIONS], json!(true))?;
-        add(&["policy", ENV_RESULT_BYTES], json!("4GiB"))?;
+    if saved.is_first_run() {
+        add(&["httpPaths"], json!("relative"))?;
+        add(&["preset"], json!("production"))?;
+        add(
+            &["policy", COMPATIBILITY],
+            json!(Compatibility::NEWEST.as_str()),
+        )?;
+    }
+    for (name, list) in &survey.lists {
+        add(&["functions", name, "callers"], list.clone())?;
     }
     for (setting, chosen) in &survey.invoke_rules {
         add(&["policy", setting], chosen.rule.clone())?;
@@ -73,8 +147,12 @@ fn merge(mut text: String, existing: &Value, survey: &Survey) -> Option<String> 
     }
     for name in survey.collections.difference(&survey.seeded) {
         let closed = survey.closed.contains(name).then(|| json!(CLOSED));
+        let path = ["collections", name, "rules"];
         match survey.declared_rules.get(name).cloned().or(closed) {
-            Some(rules) => add(&["collections", name, "rules"], rules)?,
+            // Without its rules, the collection stays undeclared, or a deploy would create it open to users.
+            Some(rules)
+                if has(existing, &path) || !saved.allow_or_offer(&path, &rules, findings) => {}
+            Some(rules) => add(&path, rules)?,
             None => add(&["collections", name], json!({}))?,
         }
     }

@@ -4,6 +4,7 @@
 mod ai;
 mod callers;
 mod collections;
+mod declarations;
 mod declared;
 mod environments;
 mod files;
@@ -63,6 +64,8 @@ pub(crate) struct Survey {
     pub(crate) variables: BTreeSet<String>,
     /// The invoke rules that differ from the production preset, by setting.
     pub(crate) invoke_rules: BTreeMap<String, InvokeRule>,
+    /// The `callers` to write, by function.
+    pub(crate) lists: BTreeMap<String, Value>,
     /// The function for each kind of pushed message.
     pub(crate) push_routes: BTreeMap<String, String>,
     pub(crate) files: files::Files,
@@ -201,6 +204,10 @@ impl Survey {
                     .or_default()
                     .push(format!("\"{setting}\": {rule}"));
             }
+        }
+        for (name, list) in &self.lists {
+            let members = groups.entry(declarations::LISTED).or_default();
+            members.push(format!("\"{name}\": {{\"callers\": {list}}}"));
         }
         let closed = Value::from(CLOSED);
         let closed = self.closed.iter().map(|name| {

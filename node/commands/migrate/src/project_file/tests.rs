@@ -13,12 +13,18 @@ fn merged(text: &str) -> Option<String> {
     survey.collections = names(&["a", "b"]);
     let (rule, reason) = (json!("true"), Text::fixed("", ""));
     survey.invoke_rules = [("invoke.hook".to_owned(), InvokeRule { rule, reason })].into();
-    merge(text.to_owned(), &existing, &survey)
+    merge(
+        text.to_owned(),
+        &existing,
+        &Saved::default(),
+        &survey,
+        &mut Vec::new(),
+    )
 }
 
 #[test]
 fn a_new_file_is_indented_json() {
-    let expected = json!({"aliases": "@", "httpPaths": "relative", "preset": "production", "policy": {"shared_workers": true, "auto_indexes": true, "prefix_redirects": true, "strict_callbacks": true, "hold_connections": true, "env.result_bytes": "4GiB", "invoke.hook": "true"}, "collections": {"a": {}, "b": {}}});
+    let expected = json!({"aliases": "@", "httpPaths": "relative", "preset": "production", "policy": {"compatibility": "0.6", "invoke.hook": "true"}, "collections": {"a": {}, "b": {}}});
     let expected = format!("{expected:#}\n").replace("\"@\"", r#"["old-1", "old-2"]"#);
     assert_eq!(merged("").unwrap(), expected);
     assert_eq!(merged("// mine").unwrap(), format!("// mine\n{expected}"));
@@ -26,7 +32,7 @@ fn a_new_file_is_indented_json() {
 
 #[test]
 fn members_comments_and_line_endings_stay() {
-    let text = "\u{feff}{\r\n\r\n  \"httpPaths\": \"full\", \"preset\": \"open\", \"policy\": {\"invoke.hook\": false, \"shared_workers\": false}, // mine\r\n  \"aliases\": [\"old-2\", /* c */ \"x\"],\r\n  \"collections\": {\r\n    \"b\": {\"rules\": \"PRIVATE\"} // why\r\n \r\n  },\r\n  \"other\": 1.0\r\n}\r\n";
+    let text = "\u{feff}{\r\n\r\n  \"httpPaths\": \"full\", \"preset\": \"open\", \"policy\": {\"invoke.hook\": false, \"compatibility\": \"0.5\"}, // mine\r\n  \"aliases\": [\"old-2\", /* c */ \"x\"],\r\n  \"collections\": {\r\n    \"b\": {\"rules\": \"PRIVATE\"} // why\r\n \r\n  },\r\n  \"other\": 1.0\r\n}\r\n";
     let expected = text
         .replace("\"x\"]", "\"x\", \"old-1\"]")
         .replace("} // why", "}, // why\r\n    \"a\": {}");
@@ -84,7 +90,51 @@ fn a_staged_file_is_the_one_that_is_read_and_edited() {
         .unwrap();
     let mut survey = Survey::default();
     survey.collections.extend(["a", "b"].map(str::to_owned));
-    stage(&mut tree, NAME, &survey).unwrap();
+    let saved = Saved::read(&tree, NAME.to_owned());
+    stage(&mut tree, &saved, &survey, &mut Vec::new()).unwrap();
     let expected = json!({"a": {"rules": "READONLY"}, "b": {}});
     assert_eq!(tree.json(NAME).unwrap()["collections"], expected);
+}
+
+#[test]
+fn a_later_run_only_offers_what_could_refuse_a_request() {
+    let cloudbaserc = r#"{"functionRoot": "cloudfunctions", "database": {"collections": [
+        {"name": "goods", "aclTag": "ADMINWRITE", "indexes": [{"name": "no", "unique": true, "keys": [{"name": "no", "direction": "1"}]}]}]}}"#;
+    let buy = "db.collection('sales').add({ by: cloud.getWXContext().OPENID }); cloud.cloudPay.unifiedOrder({ functionName: 'paid' })";
+    for file in [
+        r#"{"preset": "production"}"#,
+        r#"{"preset": "open"}"#,
+        r#"{"preset": "production", "policy": {"compatibility": "0.5"}}"#,
+        "{}",
+    ] {
+        let project = crate::testing::Project::with(&[
+            ("a.js", "wx.cloud.callFunction({ name: 'buy' })"),
+            ("cloudbaserc.json", cloudbaserc),
+            ("cloudfunctions/buy/index.js", buy),
+            ("cloudfunctions/paid/index.js", ""),
+            ("cloudfunctions/staff/index.js", ""),
+        ]);
+        project.migrate();
+        project.write(NAME, file);
+        let edits = project.migrate().edits;
+        assert_eq!(project.read(NAME), file);
+        let mut members = Vec::from_iter(edits.iter().map(|it| it.edit.path.join(" ")));
+        members.sort();
+        let expected = [
+            "collections goods indexes",
+            "collections goods rules",
+            "collections sales rules",
+            "functions paid callers",
+            "policy invoke.buy",
+            "policy invoke.staff",
+        ];
+        assert_eq!(members, expected, "{file}");
+        let left = project
+            .apply(&Vec::from_iter(edits.iter().map(|it| it.edit.id())))
+            .unwrap();
+        assert!(left.edits.is_empty(), "{left}");
+        assert!(
+            !project.read(NAME).contains("0.6") && !project.read(NAME).contains("invoke_default")
+        );
+    }
 }

@@ -16,6 +16,7 @@ const UNUSED: Text = Text::fixed(
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Rank {
     OtherApp,
+    Callers,
     Money,
     OpenFunction,
     OpenCollection,
@@ -35,7 +36,8 @@ impl Rank {
     pub(super) fn heading(self) -> Text {
         match self {
             Self::OtherApp => Text::fixed("Not migrated", "尚未迁移"),
-            Self::Money
+            Self::Callers
+            | Self::Money
             | Self::OpenFunction
             | Self::OpenCollection
             | Self::Rules
@@ -60,6 +62,7 @@ impl Rank {
         );
         match finding.task {
             _ if finding.kind == "app" => Self::OtherApp,
+            _ if finding.kind == "callers" => Self::Callers,
             Task::Copy if !is_money && !is_access => Self::Copy,
             Task::Configure if finding.kind != "key" => Self::Setup,
             Task::Check if is_money || is_access => Self::AccessCheck,

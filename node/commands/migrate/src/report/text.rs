@@ -162,6 +162,14 @@ impl Printer<'_> {
             with("false", 2 * LISTED_MAX)
                 .map(|names| text!("Closed to users: {names}", "禁止用户调用：{names}")),
         );
+        for (name, list) in
+            members("functions").filter_map(|(name, it)| Some((name, it.get("callers")?)))
+        {
+            lines.push(text!(
+                "Callers of {name}: {list}",
+                "{name} 的调用方：{list}"
+            ));
+        }
         lines
             .iter()
             .map(|line| line.get(language).to_owned())

@@ -12,6 +12,7 @@ use crate::commands::Command;
 use crate::export::Export;
 use crate::flow::Site;
 use crate::layout::Kind;
+use crate::project_file::Saved;
 use crate::report::{Access, Finding, Task};
 use crate::tree::Tree;
 
@@ -88,6 +89,7 @@ impl Files {
     /// Chooses a mode, or reports the uploads if `project_file` has no rules either.
     pub(crate) fn settle(
         &mut self,
+        saved: &Saved,
         commands: &[Command],
         export: &Export,
         project_file: &Value,
@@ -112,6 +114,7 @@ impl Files {
         let is_new = project_file
             .as_object()
             .is_none_or(|file| file.keys().all(|name| name.starts_with("function")))
+            && saved.is_first_run()
             && export.project_file.is_none();
         self.chosen = chosen.filter(|(mode, _)| is_new || own == mode);
         if own.is_null() && self.chosen.is_none() {

@@ -56,6 +56,8 @@ pub(super) struct Field {
     /// Whether it is compared with an id that need not be the user's own openid.
     pub(super) is_any_user: bool,
     pub(super) is_literal: bool,
+    /// Whether the value comes from outside the code, such as from the event.
+    pub(super) is_unknown: bool,
     pub(super) is_list: bool,
 }
 
@@ -181,6 +183,9 @@ impl<'t, 'f> Reader<'t, 'f> {
             path: path.to_owned(),
             has_openid: self.has_openid(path, terms),
             is_literal: literal.is_some(),
+            is_unknown: terms
+                .iter()
+                .any(|term| self.tracer.shape(*term) == Shape::Unknown),
             is_list,
         });
         literal.unwrap_or_else(|| Bson::from(if is_any_user { OTHER } else { CALLER }))

@@ -6,11 +6,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
+use yunbase_base::policy::callers::USERS;
 use yunbase_base::policy::{INVOKE_DEFAULT, INVOKE_PREFIX, Preset, SETTINGS};
 use yunbase_cli::language::Text;
 use yunbase_cli::text;
 
 use super::callers::{Called, SHARING_FUNCTION};
+use super::declarations::{self, Role};
 use super::declared::Settings;
 use super::signs::Signs;
 use super::sources::Sources;
@@ -31,14 +33,6 @@ const DEFAULT: Text = Text::fixed(
 const FOR_WEB: Text = Text::fixed(
     "These functions have web or HTTP callers, so all signed-in users can call them",
     "这些云函数有网页或 HTTP 调用方，因此所有已登录的用户都可以调用",
-);
-const CALLBACK: Text = Text::fixed(
-    "These functions receive payment notices, which users could forge. Notices still reach them",
-    "这些云函数接收支付通知，而用户可以伪造通知。支付通知仍可调用它们",
-);
-const PUSH_HANDLER: Text = Text::fixed(
-    "These functions receive WeChat's message push, which users could forge. Messages still reach them",
-    "这些云函数接收微信的消息推送，而用户可以伪造消息。消息推送仍可调用它们",
 );
 const DECLARED: Text = Text::fixed(
     "cloudbaserc.json closes these functions",
@@ -67,14 +61,6 @@ const PUBLIC_PATH: Text = Text::fixed(
 const TRIGGERED: Text = Text::fixed(
     "These functions have a trigger, and the app calls them too",
     "这些云函数带有触发器，小程序也会调用它们",
-);
-const CALLED_BY_CALLBACK: Text = Text::fixed(
-    "A payment callback calls these functions, and the app calls them too. Mark an order as paid only if `getWXContext().SOURCE` begins with `wx_paycallback`",
-    "支付回调会调用这些云函数，小程序也会调用它们。请仅在 `getWXContext().SOURCE` 以 `wx_paycallback` 开头时把订单标记为已支付",
-);
-const CALLBACK_HAS_CALLERS: Text = Text::fixed(
-    "other functions call this payment callback; with `strict_callbacks`, they can do so for a user only with a notice that they write after checking the payment, such as `{resultCode: 'SUCCESS', outTradeNo}`",
-    "其他云函数会调用该支付回调；开启 `strict_callbacks` 后，它们代用户调用时必须在核实支付后自行构造通知，例如 `{resultCode: 'SUCCESS', outTradeNo}`",
 );
 
 /// The value of an invoke setting, and a sentence that explains it.
@@ -107,11 +93,13 @@ pub(super) struct Callers<'c> {
 
 /// The code of one function.
 #[derive(Default)]
-struct Code {
-    files: BTreeSet<FileId>,
+pub(super) struct Code<'s> {
+    pub(super) files: BTreeSet<FileId>,
     signs: Signs,
-    /// The files of other functions that call it.
-    called_from: BTreeSet<FileId>,
+    /// The functions that it calls by name.
+    pub(super) callees: BTreeSet<&'s str>,
+    /// Whether it also calls a function whose name is computed.
+    pub(super) is_relay: bool,
 }
 
 fn text_of(rule: &Value) -> Option<String> {
@@ -133,8 +121,11 @@ pub(super) fn choose(
     let preset = SETTINGS.iter().find(|it| it.name == INVOKE_DEFAULT);
     let preset = preset.map_or("false", |it| it.value(Preset::Production));
     let own_default = text_of(&callers.policy[INVOKE_DEFAULT]);
-    let adds_default =
-        own_default.is_none() && !callers.is_open && sources.layout.kind != Kind::Web;
+    let saved = &sources.layout.saved;
+    let adds_default = own_default.is_none()
+        && saved.may_choose(&["policy", INVOKE_DEFAULT])
+        && !callers.is_open
+        && sources.layout.kind != Kind::Web;
     let users =
         own_default.unwrap_or_else(|| if adds_default { WECHAT_USERS } else { preset }.to_owned());
     if users == WECHAT_USERS {
@@ -150,17 +141,19 @@ pub(super) fn choose(
     };
     let mut to_close = Vec::new();
     let no_code = Code::default();
+    let is_handler = |name: &str| {
+        code.get(name)
+            .is_some_and(|it| !it.signs.routes().is_empty())
+            && callers.settings.get(name).is_some_and(|it| !it.serves_http)
+    };
+    let is_receiver = |name: &str| callbacks.contains_key(name) || is_handler(name);
+    let guarded = declarations::with_callees(&code, is_receiver);
+    let mut roles = BTreeMap::new();
     for (name, settings) in callers.settings {
         let name = name.as_str();
-        let Code {
-            files,
-            signs,
-            called_from,
-        } = code.get(name).unwrap_or(&no_code);
+        let Code { files, signs, .. } = code.get(name).unwrap_or(&no_code);
         let orders = callbacks.get(name).map_or(&[][..], Vec::as_slice);
-        let routes = signs.routes();
-        let is_handler = !routes.is_empty() && !settings.serves_http;
-        for kind in routes.into_iter().filter(|_| is_handler) {
+        for kind in signs.routes().into_iter().filter(|_| is_handler(name)) {
             survey
                 .push_routes
                 .entry(kind.to_owned())
@@ -186,32 +179,34 @@ pub(super) fn choose(
         let setting = format!("{INVOKE_PREFIX}{name}");
         let is_for_web = (is_web || (settings.serves_http && !callers.called.known.contains(name)))
             && (adds_default || is_for_web_users(&callers.policy[&setting]));
-        let serves_callback = code.iter().any(|(caller, it)| {
-            callbacks.contains_key(*caller) && !it.files.is_disjoint(called_from)
-        });
-        if is_only_callback
-            && !called_from.is_empty()
-            && !signs.reads_source
-            && let Some(folder) = sources.layout.functions.get(name)
-        {
-            let finding = Finding::new(folder, None, "access", CALLBACK_HAS_CALLERS);
-            findings.push(finding.about(name).to(Task::Check));
-        }
+        let own = text_of(&callers.policy[&setting]);
+        let is_users_choice = own.as_ref().is_some_and(|own| *own != wechat_users);
+        let expects_users = is_needed || is_users_choice;
+        let list_admits_users = declarations::own_list(sources, name)
+            .map_or(expects_users || !guarded.contains(name), |list| {
+                list.admits(USERS)
+            });
         let chosen: Option<(Value, Text)> = match () {
             () if settings.is_public => Some(("true".into(), PUBLIC_PATH)),
             () if settings.is_closed => Some((false.into(), DECLARED)),
-            () if !orders.is_empty() && !is_needed => Some((false.into(), CALLBACK)),
-            () if is_handler && !is_needed => Some((false.into(), PUSH_HANDLER)),
+            () if !list_admits_users && !is_needed => None,
             // The preset closes it.
             () if settings.is_triggered && !is_called => None,
             () if is_uncalled && is_certain => Some((false.into(), UNCALLED)),
             () if is_for_wechat => Some((wechat_users.as_str().into(), READS_OPENID)),
             () if is_for_web => Some((SIGNED_IN_USERS.into(), FOR_WEB)),
             () if settings.is_triggered => Some((users.as_str().into(), TRIGGERED)),
-            () if serves_callback && is_called => Some((users.as_str().into(), CALLED_BY_CALLBACK)),
             () => None,
         };
-        let own = text_of(&callers.policy[&setting]);
+        let member = ["policy", &setting];
+        let chosen = chosen.filter(|(rule, _)| {
+            // An uncalled function gets a proposal below.
+            let is_worth_offering = !is_uncalled && (*rule != users || settings.is_triggered);
+            own.is_some()
+                || settings.is_public
+                || saved.may_choose(&member)
+                || (is_worth_offering && saved.allow_or_offer(&member, rule, findings))
+        });
         if own.as_deref() == Some("false")
             && users != "false"
             && !settings.is_closed
@@ -221,7 +216,6 @@ pub(super) fn choose(
             let finding = Finding::new(folder, None, "access", CLOSED_BUT_CALLED);
             findings.push(finding.about(name).to(Task::Check));
         }
-        let is_users_choice = own.as_ref().is_some_and(|own| *own != wechat_users);
         let rule = own.or_else(|| text_of(&chosen.as_ref()?.0));
         let names_users = ["auth.openid", "auth.uid"]
             .iter()
@@ -229,7 +223,21 @@ pub(super) fn choose(
         let is_open = rule.map_or(!settings.is_triggered && users != "false", |rule| {
             rule != "false"
         });
-        if let Some(folder) = sources.layout.functions.get(name).filter(|_| is_open) {
+        let role = Role {
+            is_receiver: is_receiver(name),
+            is_guarded: guarded.contains(name),
+            has_users: is_open && expects_users,
+            is_uncalled: is_uncalled || !is_open,
+            has_web_callers: is_open
+                && list_admits_users
+                && !is_for_wechat
+                && (is_web || settings.serves_http || sources.layout.kind == Kind::Web),
+        };
+        roles.insert(name, role);
+        if is_open
+            && list_admits_users
+            && let Some(folder) = sources.layout.functions.get(name)
+        {
             let mut report = |message: Text, task| {
                 findings.push(
                     Finding::new(folder, None, "access", message)
@@ -243,29 +251,8 @@ pub(super) fn choose(
                     .proposals
                     .push(Proposal::close_function(name, folder));
             }
-            if !signs.reads_source
-                && chosen
-                    .as_ref()
-                    .is_some_and(|(_, reason)| *reason == CALLED_BY_CALLBACK)
-            {
-                report(CALLED_BY_CALLBACK, Task::Check);
-            }
-            if signs.pays_out
-                && !signs.reads_openid
-                && !signs.reads_uid
-                && !signs.reads_source
-                && !names_users
-            {
+            if signs.pays_out && !signs.reads_openid && !signs.reads_uid && !names_users {
                 report(PAYS_ANYBODY, Task::EditCode);
-            }
-            if (is_handler || !orders.is_empty()) && !signs.reads_source {
-                report(
-                    text!(
-                        "users can call this function with a forged payment notice or pushed message; trust such an event only if `getWXContext().SOURCE` is `wx_paycallback` or `wx_push`, or move its handling to a function whose invoke rule is false",
-                        "用户可以用伪造的支付通知或推送消息调用该云函数；请仅在 `getWXContext().SOURCE` 为 `wx_paycallback` 或 `wx_push` 时信任这类事件，或把处理逻辑移到调用规则为 false 的云函数中"
-                    ),
-                    Task::EditCode,
-                );
             }
             if signs.reads_openid && !signs.reads_uid && !is_for_wechat {
                 report(
@@ -283,6 +270,8 @@ pub(super) fn choose(
                 .insert(setting, InvokeRule { rule, reason });
         }
     }
+    declarations::list_callers(sources, &code, &roles, survey, findings);
+    declarations::offer_optional_openid(sources, &code, &roles, survey, findings);
     if !to_close.is_empty() {
         let lines = to_close.join(", ");
         let message = text!(
@@ -298,7 +287,7 @@ pub(super) fn choose(
 
 /// A function also counts as reading `OPENID` if it calls one that does, because that call is made for the same user.
 /// The same holds for paying out.
-fn code_of_functions<'s>(sources: &'s Sources<'_>) -> BTreeMap<&'s str, Code> {
+fn code_of_functions<'s>(sources: &'s Sources<'_>) -> BTreeMap<&'s str, Code<'s>> {
     // Payment libraries have a method of the same name as cloudPay's.
     let refunds = sources.calls("refund").filter(|site| {
         ["outRefundNo", "out_refund_no"]
@@ -319,23 +308,22 @@ fn code_of_functions<'s>(sources: &'s Sources<'_>) -> BTreeMap<&'s str, Code> {
             },
         );
     }
-    let calls = sources
+    let mut calls = Vec::new();
+    for site in sources
         .calls("callFunction")
-        .filter(|site| sources.is_in_function(*site));
-    let calls = calls.flat_map(|site| {
+        .filter(|site| sources.is_in_function(*site))
+    {
         let names = sources
             .mentions
             .complete(site.argument(0).member("name").strings());
-        names
-            .known
-            .into_iter()
-            .map(move |callee| (site.file(), callee))
-    });
-    let calls: Vec<(FileId, &str)> = calls.collect();
-    for (file, callee) in &calls {
-        if let Some(code) = all.get_mut(callee).filter(|it| !it.files.contains(file)) {
-            code.called_from.insert(*file);
+        for caller in all
+            .values_mut()
+            .filter(|it| it.files.contains(&site.file()))
+        {
+            caller.is_relay |= !names.is_complete();
+            caller.callees.extend(&names.known);
         }
+        calls.extend(names.known.into_iter().map(|callee| (site.file(), callee)));
     }
     let mut has_changed = true;
     while std::mem::take(&mut has_changed) {

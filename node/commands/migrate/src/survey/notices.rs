@@ -166,8 +166,8 @@ pub(super) fn callbacks<'s>(
             .complete(site.argument(0).member("functionName").strings());
         if !names.is_complete() {
             let message = text!(
-                "the name of the payment callback is computed; set `invoke.NAME` in `policy` to false, or users can call it with a forged notice",
-                "支付回调函数的名称在运行时才确定；请把 `policy` 中的 `invoke.NAME` 设为 false，否则用户可以用伪造的通知调用它"
+                "the name of the payment callback is computed; orders and refunds fail at `compatibility` 0.6 unless each function that it can name has `\"callers\": [\"@wechat\"]` in `functions`",
+                "支付回调函数的名称在运行时才确定；请在 `functions` 中为它可能指向的每个云函数设置 `\"callers\": [\"@wechat\"]`，否则 `compatibility` 为 0.6 时下单和退款都会失败"
             );
             findings.push(
                 sources

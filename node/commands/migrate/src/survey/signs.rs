@@ -31,8 +31,6 @@ pub(super) struct Signs {
     pub(super) reads_openid: bool,
     /// It reads the identity that web users have.
     pub(super) reads_uid: bool,
-    /// It reads `SOURCE`, which tells WeChat's events from a user's calls.
-    pub(super) reads_source: bool,
     /// It reads the members of a pushed message.
     pub(super) reads_message: bool,
     /// It reads those of a virtual payment's event.
@@ -120,7 +118,6 @@ impl Signs {
                 self.reads_uid = true;
             }
             ("cloudPay", "refund" | "profitSharing" | "multiProfitSharing") => self.pays_out = true,
-            (_, "SOURCE" | "TCB_SOURCE") => self.reads_source = true,
             (_, "httpMethod") => self.reads_request = true,
             (_, "MsgType" | "FromUserName") => self.reads_message = true,
             (_, "OutTradeNo" | "GoodsInfo" | "WeChatPayInfo") => self.reads_goods = true,
@@ -131,7 +128,6 @@ impl Signs {
     pub(super) fn add(&mut self, other: &Self) {
         self.reads_openid |= other.reads_openid;
         self.reads_uid |= other.reads_uid;
-        self.reads_source |= other.reads_source;
         self.reads_message |= other.reads_message;
         self.reads_goods |= other.reads_goods;
         self.pays_out |= other.pays_out;

@@ -163,7 +163,7 @@ fn functions_stay_open_to_the_callers_that_the_project_has() {
     project.migrate();
     let file: serde_json::Value = serde_json::from_str(&project.read("yunbase.json")).unwrap();
     let users = "auth.loginType == 'WECHAT'";
-    let expected = serde_json::json!({"shared_workers": true, "auto_indexes": true, "prefix_redirects": true, "strict_callbacks": true, "hold_connections": true, "env.result_bytes": "4GiB", "invoke_default": users, "invoke.both": users, "invoke.hook": "true"});
+    let expected = serde_json::json!({"compatibility": "0.6", "invoke_default": users, "invoke.both": users, "invoke.hook": "true"});
     assert_eq!(
         (&file["preset"], &file["policy"]),
         (&"production".into(), &expected)

@@ -58,11 +58,11 @@ fn a_mere_string_opens_a_timer_only_if_some_name_is_unknown() {
     for (argument, expected) in [
         (
             "'both'",
-            json!({"shared_workers": true, "auto_indexes": true, "prefix_redirects": true, "strict_callbacks": true, "hold_connections": true, "env.result_bytes": "4GiB", "invoke.both": users, "invoke_default": users}),
+            json!({"compatibility": "0.6", "invoke.both": users, "invoke_default": users}),
         ),
         (
             "chosen || 'both'",
-            json!({"shared_workers": true, "auto_indexes": true, "prefix_redirects": true, "strict_callbacks": true, "hold_connections": true, "env.result_bytes": "4GiB", "invoke.both": users, "invoke.nightly": users, "invoke_default": users}),
+            json!({"compatibility": "0.6", "invoke.both": users, "invoke.nightly": users, "invoke_default": users}),
         ),
     ] {
         let page = format!("require('./api').callFunction({argument}); label = 'nightly'");

@@ -69,7 +69,7 @@ fn a_collection_that_is_filled_only_on_creation_is_left_to_its_function() {
         );
         assert_eq!(declared(&project), ["b"]);
 
-        project.write("yunbase.json", r#"{"collections": {"a": {}}}"#);
+        project.write("yunbase.json", r#"{"collections": {"a": {}, "b": {}}}"#);
         assert!(project.migrate().findings.is_empty());
     }
     for code in [

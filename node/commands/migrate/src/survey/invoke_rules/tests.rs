@@ -15,12 +15,7 @@ fn migrate(files: &[(&str, &str)]) -> (Value, Report) {
     let report = project.migrate();
     let file: Value = serde_json::from_str(&project.read("yunbase.json")).unwrap();
     let mut rules = file["policy"].as_object().unwrap().clone();
-    assert_eq!(rules.remove("shared_workers"), Some(json!(true)));
-    assert_eq!(rules.remove("auto_indexes"), Some(json!(true)));
-    assert_eq!(rules.remove("strict_callbacks"), Some(json!(true)));
-    assert_eq!(rules.remove("hold_connections"), Some(json!(true)));
-    assert_eq!(rules.remove("env.result_bytes"), Some(json!("4GiB")));
-    assert_eq!(rules.remove("prefix_redirects"), Some(json!(true)));
+    assert_eq!(rules.remove("compatibility"), Some(json!("0.6")));
     assert!(rules.remove("invoke_default").is_some());
     (rules.into(), report)
 }
@@ -38,40 +33,30 @@ fn callbacks_that_no_page_calls_are_closed_and_the_report_says_so() {
         ("cloudfunctions/refund/index.js", refund),
         ("cloudfunctions/refunded/index.js", ""),
     ]);
+    assert_eq!(policy, json!({}));
+    let closed = json!({ "callers": ["@wechat"] });
     assert_eq!(
-        policy,
-        json!({ "invoke.paid": false, "invoke.refunded": false })
+        report.settings["functions"],
+        json!({ "paid": closed, "refunded": closed })
     );
-    assert!(
-        json!(report.access)
-            .to_string()
-            .contains("receive payment notices")
-    );
+    assert!(json!(report.access).to_string().contains("payment notices"));
     assert!(
         report
             .to_string()
-            .contains("Closed to users: paid, refunded"),
+            .contains(r#"Callers of paid: ["@wechat"]"#),
         "{report}"
     );
 }
 
 #[test]
-fn a_callback_that_must_stay_open_is_reported_unless_it_checks_its_source() {
-    let call = ("a.js", "wx.cloud.callFunction({ name: 'paid' })");
-    let checked = format!("{ORDER}; const {{ SOURCE }} = cloud.getWXContext()");
+fn a_callback_that_the_owner_opens_or_whose_name_is_computed_is_reported() {
     let path = "cloudfunctions/paid/index.js";
-    let (policy, report) = migrate(&[call, (path, ORDER)]);
-    assert_eq!(policy, json!({}));
-    assert_eq!(places(&report), ["cloudfunctions/paid:0 access"]);
-    assert!(migrate(&[call, (path, &checked)]).1.findings.is_empty());
-
     let (policy, report) = migrate(&[
         (path, ORDER),
         ("yunbase.json", r#"{"policy": {"invoke.paid": true}}"#),
     ]);
     assert_eq!(policy, json!({ "invoke.paid": true }));
-    assert_eq!(places(&report), ["cloudfunctions/paid:0 access"]);
-    assert!(!report.to_string().contains("Closed to users"));
+    assert_eq!(places(&report), ["cloudfunctions/paid:0 callers"]);
 
     let computed = ORDER.replace("'paid'", "process.env.CALLBACK");
     assert_eq!(
@@ -92,9 +77,11 @@ fn push_handlers_are_closed_and_their_routes_are_named() {
             "exports.main = (event) => event.MsgType",
         ),
     ]);
+    assert_eq!(policy, json!({}));
+    let closed = json!({ "callers": ["@wechat"] });
     assert_eq!(
-        policy,
-        json!({ "invoke.deliver": false, "invoke.support": false })
+        report.settings["functions"],
+        json!({ "deliver": closed, "support": closed })
     );
     let routes = "--route '*=support' --route xpay_goods_deliver_notify=deliver --route xpay_refund_notify=deliver`";
     assert!(report.to_string().contains(routes), "{report}");

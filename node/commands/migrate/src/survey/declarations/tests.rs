@@ -1,0 +1,132 @@
+//! Tests of the declarations that are written and offered.
+
+use serde_json::{Value, json};
+
+use crate::testing::Project;
+
+const ORDER: &str = "cloud.cloudPay.unifiedOrder({ functionName: 'paid' })";
+const CALLS_PAID: &str = "cloud.callFunction({ name: 'paid' })";
+const CALLS_GRANT: &str = "cloud.callFunction({ name: 'grant' })";
+
+/// A project whose page calls the functions in `called`, a JavaScript array.
+fn shop(called: &str, functions: &[(&str, &str)]) -> Project {
+    let page = format!("for (const name of {called}) wx.cloud.callFunction({{ name }})");
+    let project = Project::with(&[("a.js", &page)]);
+    for (name, code) in functions {
+        let code = format!("exports.main = (event) => {{ {code} }}");
+        project.write(&format!("cloudfunctions/{name}/index.js"), code);
+    }
+    project
+}
+
+/// The written lists and the offered declarations, by function. Applying the offers must leave none.
+fn declarations(project: &Project) -> Value {
+    let report = project.migrate();
+    let entries = report.settings["functions"]
+        .as_object()
+        .into_iter()
+        .flatten();
+    let written = entries.map(|(name, entry)| (name, entry["callers"].clone()));
+    let offers = report
+        .edits
+        .iter()
+        .filter(|it| it.edit.path[0] == "functions");
+    assert!(offers.clone().all(|it| !it.recommended));
+    let ids = Vec::from_iter(offers.clone().map(|it| it.edit.id()));
+    for count in [ids.len(), 0] {
+        let left = project.apply(&ids).unwrap();
+        assert_eq!(left.applied.len(), count);
+        assert!(left.edits.iter().all(|it| it.edit.path[0] != "functions"));
+    }
+    let offered = offers.map(|it| (it.edit.name(), it.edit.value()));
+    json!([Value::from_iter(written), Value::from_iter(offered)])
+}
+
+#[test]
+fn only_callers_that_users_cannot_reach_are_written() {
+    let project = shop(
+        "['buy', 'balance', 'relay', 'mail']",
+        &[
+            ("buy", ORDER),
+            ("paid", CALLS_GRANT),
+            ("grant", "cloud.callFunction({ name: 'mail' })"),
+            ("mail", ""),
+            ("balance", CALLS_PAID),
+            ("fakePay", CALLS_PAID),
+            ("relay", "cloud.callFunction({ name: event.to || 'paid' })"),
+        ],
+    );
+    let written = json!({ "paid": ["@wechat"], "grant": ["paid"] });
+    let offered = json!({ "paid": ["@wechat", "balance"], "mail": ["@users", "grant"] });
+    assert_eq!(declarations(&project), json!([written, offered]));
+    assert!(project.migrate().to_string().contains("relay -> paid"));
+}
+
+#[test]
+fn a_checkout_that_is_its_own_callback_is_the_first_task_whatever_it_mentions() {
+    for test in ["", "cloud.getWXContext().SOURCE === 'wx_paycallback'"] {
+        let code = format!("{ORDER}; {CALLS_GRANT}; {test}");
+        let project = shop("['paid']", &[("paid", &code), ("grant", "")]);
+        let text = project.migrate().to_string();
+        assert!(
+            text.contains(" 1. At `compatibility` 0.6, NO ORDER"),
+            "{text}"
+        );
+        let offered = json!({ "paid": ["@users", "@wechat"], "grant": ["paid"] });
+        assert_eq!(declarations(&project), json!([{ "grant": [] }, offered]));
+    }
+}
+
+#[test]
+fn notices_reach_the_helper_of_a_callback_that_computes_a_name() {
+    let paid = format!("{CALLS_GRANT}; cloud.callFunction(event.next)");
+    let project = shop("['buy']", &[("buy", ORDER), ("paid", &paid), ("grant", "")]);
+    let written = json!({ "paid": ["@wechat"], "grant": ["@wechat"] });
+    assert_eq!(declarations(&project), json!([written, {}]));
+}
+
+#[test]
+fn the_owners_list_stays_and_an_offer_only_adds_to_it() {
+    for (called, own, offered) in [
+        ("['buy']", json!(["@wechat", "other"]), json!({})),
+        (
+            "['paid']",
+            json!(["@wechat", "@users:any-event"]),
+            json!({}),
+        ),
+        (
+            "['buy']",
+            json!(["other"]),
+            json!({ "paid": ["@wechat", "other"] }),
+        ),
+    ] {
+        let project = shop(called, &[("buy", ORDER), ("paid", "")]);
+        let config = json!({ "callers": own }).to_string();
+        project.write("cloudfunctions/paid/config.json", config);
+        assert_eq!(declarations(&project), json!([{}, offered]), "{own}");
+    }
+}
+
+#[test]
+fn optional_filters_get_an_offer_if_callers_without_an_openid_reach_them() {
+    let query = |filter: &str| format!("db.collection('goods').where({{ {filter} }}).get()");
+    let optional = query("onSale: true, kind: event.kind");
+    let project = shop(
+        "['app']",
+        &[
+            ("app", &optional),
+            (
+                "front",
+                "for (const name of ['list', 'fixed', 'mine']) cloud.callFunction({ name })",
+            ),
+            ("list", &optional),
+            ("fixed", &query("onSale: true, until: _.gt(Date.now())")),
+            (
+                "mine",
+                &query("kind: event.kind, owner: cloud.getWXContext().OPENID"),
+            ),
+        ],
+    );
+    project.write("cloudfunctions/front/config.json", r#"{"path": "/shop"}"#);
+    assert_eq!(declarations(&project), json!([{}, { "list": "true" }]));
+}
