@@ -6,6 +6,7 @@ const test = require('node:test');
 const assert = require('node:assert/strict');
 const { writeFileSync } = require('node:fs');
 const path = require('node:path');
+const { js2 } = require('../js/apps');
 const { ANEW, call, cli, cliAside, collection, dev, eventually, folderOf, install, newFunction } = require('./harness');
 const { newUser, newWechatUser } = require('./callers');
 
@@ -70,6 +71,8 @@ async function run({ sdk = 'wx-server-sdk', name, cases, transport = 'direct', s
       const modules = Object.keys(require(['mod', 'ule'].join(''))._cache).filter((file) => /legacy.(openid|authored|child)/.test(file));
       return { total: modules.length + !String(JSON.parse).includes('[native code]') + ('SOURCE' in {}) };
     },
+    branch: () => orders.where(_.and([{ state: 'open' }, _.or([{ no: 9 }, { phone: undefined }])])).update(closed),
+    clear: () => orders.where(_.and([{ kind: undefined }, { shop: undefined }])).remove(),
     pattern: () => orders.where({ state: db.RegExp({ regexp: '^op' }) }).get(),
   };
   const outcomes = {};
@@ -410,6 +413,31 @@ test("a key's write with an undefined id runs, and the warning names --as", asyn
 
 const filter = { cases: ['optional'], source: 'unread' };
 
+const EMPTY_BRANCH = /alternative of `or` is empty/;
+
+/** Sends a raw command whose filter has an emptied alternative. */
+async function commandWithBranch(target) {
+  const updates = [{ q: { state: 'open', $or: [{ no: 9 }, { phone: undefined }] }, u: { $set: { state: 'closed' } }, multi: true }];
+  const headers = { ...ANEW, authorization: `Bearer ${dev.secretId}.${dev.secretKey}`, 'content-type': 'application/json' };
+  const body = JSON.stringify({ commands: [{ update: target, updates }] });
+  return (await fetch(`${node}/v1/database/instances/(default)/databases/(default)/commands`, { method: 'POST', headers, body })).text();
+}
+
+test('a write with an emptied alternative beside other conditions runs, and the log and the traces warn', async () => {
+  assert.deepEqual(await ask({ name: await carts(), cases: ['branch'] }, ann.token), { branch: 3 });
+  await eventually(1, () => assert.match(cli('fn', 'logs', shop), EMPTY_BRANCH), 60_000);
+  const other = await carts();
+  assert.match(await commandWithBranch(other), /"n":3/);
+  assert.match(cli('trace'), new RegExp(`${other}.*WARNING`));
+});
+
+test('a key clears a collection with optional filters, and a user or a stranger does not', async () => {
+  const clearing = { name: await carts(), cases: ['clear'], source: 'unread' };
+  const response = await fetch(`${node}/http/${dev.env}/${shop}`, { method: 'POST', headers: ANEW, body: JSON.stringify(clearing) });
+  for (const { clear } of [await ask(clearing, ann.token), await response.json()]) assert.match(String(clear), /every condition of `and`/);
+  assert.deepEqual(await ask(clearing), { clear: 3 });
+});
+
 test('raising the compatibility applies to running functions, whatever they read or mention', async () => {
   await cliAside('policy', 'set', 'compatibility=0.6');
   await eventually(1, () => assertRefuses(DECLARE, filter, webUser.token), 60_000);
@@ -465,6 +493,18 @@ test('at 0.6, the rule holds in HTTP functions, child processes and threads, and
   assert.match(String(optional), DECLARE);
   assert.deepEqual(others, { owner: 1, legacy: 0 });
   assert.deepEqual(await ask({ cases: ['legacy'] }, webUser.token, checkout), { legacy: 0 });
+});
+
+test('at 0.6, no caller or declaration allows a write with an emptied alternative, or a removal without conditions', async () => {
+  for (const token of [ann.token, webUser.token, undefined]) {
+    const { branch, clear } = await ask({ op: 'unused', cases: ['branch', 'clear'] }, token, declared);
+    assert.match(String(branch), EMPTY_BRANCH);
+    assert.match(String(clear), /every condition of `and`/);
+  }
+  assert.match(await commandWithBranch(name), EMPTY_BRANCH);
+  const db = (await js2(webUser.token, new URL(node).host)).database();
+  const query = db.collection(name).where(db.command.and([{ state: 'open' }, db.command.or([{ no: 9 }, { phone: undefined }])]));
+  assert.match((await query.update({ state: 'closed' }).catch((error) => error)).message, EMPTY_BRANCH);
 });
 
 test('lowering the compatibility brings the older guard back', async () => {

@@ -4,7 +4,7 @@
 
 mod aggregate;
 mod collection;
-mod empty_branch;
+pub(crate) mod empty_branch;
 mod find;
 pub(crate) mod insert;
 mod remove;
@@ -12,6 +12,7 @@ mod transaction;
 pub(crate) mod update;
 pub(crate) mod user_info;
 
+use std::sync::OnceLock;
 use std::time::Instant;
 
 use bson::{Bson, RawBsonRef, RawDocument, RawDocumentBuf};
@@ -22,6 +23,7 @@ use yunbase_base::transact::{Step, Transact};
 use yunbase_docdb_core::op::{Op, OpReply};
 use yunbase_net::large::LARGE_BODY_BYTES;
 
+use crate::GatewayState;
 use crate::envelope::Answer;
 use crate::params::{Params, wrong};
 
@@ -38,6 +40,8 @@ pub(super) struct Action<'a> {
     pub(super) context: &'a CallContext<'a>,
     /// The transaction that it is part of.
     transaction: Option<String>,
+    /// Returned beside the data. A function's worker writes it to the log.
+    warning: OnceLock<String>,
 }
 
 impl<'a> Action<'a> {
@@ -50,6 +54,7 @@ impl<'a> Action<'a> {
         check(&params, context)?;
         Ok(Self {
             transaction: transaction::id_of(&params)?,
+            warning: OnceLock::new(),
             params,
             family,
             context,
@@ -58,7 +63,9 @@ impl<'a> Action<'a> {
 
     /// Has the node carry out `op`, as part of the action's transaction if there is one.
     pub(super) async fn run(&self, op: Op) -> Result<OpReply, Failure> {
-        empty_branch::check(&op)?;
+        if let Some(warning) = empty_branch::check(&op, self.context)? {
+            self.warning.get_or_init(|| warning);
+        }
         match &self.transaction {
             Some(id) => transaction::step(self.context, id, Step::Run(op)).await,
             None => self.context.run(op).await,
@@ -115,6 +122,7 @@ impl Family {
 
 /// What all calls of one request share.
 pub(super) struct CallContext<'a> {
+    pub(super) state: &'a GatewayState,
     pub(super) execute: &'a dyn Execute,
     pub(super) transactions: &'a dyn Transact,
     pub(super) caller: Caller,
@@ -182,7 +190,7 @@ pub(super) async fn dispatch_as(
     context: &CallContext<'_>,
 ) -> Result<Answer, Failure> {
     let action = Action::new(family, params, context)?;
-    match name {
+    let mut answer = match name {
         "database.addCollection" => {
             context.require_administrator("creating a collection")?;
             collection::create(&action).await
@@ -202,7 +210,15 @@ pub(super) async fn dispatch_as(
         "database.updateDocInTransaction" => transaction::update(&action).await,
         "database.deleteDocInTransaction" => transaction::delete(&action).await,
         _ => Err(unknown(name)),
+    }?;
+    if let Some(warning) = action.warning.get() {
+        if !answer.beside.is_empty() {
+            answer.beside.push(',');
+        }
+        answer.beside.push_str("\"warning\":");
+        ejson::write_json_string(&mut answer.beside, warning);
     }
+    Ok(answer)
 }
 
 /// The one document with an `_id`: a call of the REST that is no action.

@@ -339,13 +339,12 @@ async fn a_write_is_refused_if_only_an_empty_alternative_makes_it_match_everythi
 }
 
 #[tokio::test]
-async fn optional_filters_that_are_all_absent_update_everything_but_remove_nothing() {
+async fn a_key_is_warned_of_a_removal_whose_optional_filters_are_all_absent() {
     let node = node();
-    for (action, code) in [
-        ("modifyDocument", None),
-        ("removeDocument", Some("INVALID_PARAM")),
-    ] {
+    for (action, is_warned) in [("modifyDocument", false), ("removeDocument", true)] {
         let body = json!({"action": format!("database.{action}"), "collectionName": "c", "query": {"$and": [{}, {}]}, "multi": true, "data": {"$set": {"a": 1}}});
-        assert_eq!(act(&node, body).await["code"].as_str(), code, "{action}");
+        let answer = act(&node, body).await;
+        assert_eq!(answer["code"], Value::Null, "{action}");
+        assert_eq!(answer["warning"].is_string(), is_warned, "{action}");
     }
 }

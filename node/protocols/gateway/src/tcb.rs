@@ -284,6 +284,7 @@ impl Request<'_> {
         trace.identify(&identity);
         let gate = operator::gate(self.state, self.parts, identity.access.clone());
         let context = CallContext {
+            state: self.state,
             execute: &gate,
             transactions: &gate,
             caller: identity.caller,

@@ -155,6 +155,7 @@ impl Service {
         );
         let read_only = ReadOnly(gate.clone());
         let context = CallContext {
+            state,
             execute: if request.dry_run { &read_only } else { &gate },
             transactions: &gate,
             caller,

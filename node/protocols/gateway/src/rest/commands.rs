@@ -49,6 +49,13 @@ pub(super) async fn run(params: &Params<'_>, context: &CallContext<'_>) -> Resul
         .iter()
         .map(|command| parse(command, params))
         .collect::<Result<Vec<_>, _>>()?;
+    for command in &commands {
+        if let Command::Update(ops) | Command::Delete(ops) = command {
+            for op in ops {
+                actions::empty_branch::check_command(op, context)?;
+            }
+        }
+    }
     let mut data = String::from("{\"list\":[");
     for (index, command) in commands.into_iter().enumerate() {
         data.push_str(if index == 0 { "[" } else { ",[" });

@@ -336,6 +336,7 @@ impl Task {
     async fn execute(&self, op: Op) -> Result<OpReply, Failure> {
         self.lease.check().await?;
         let context = CallContext {
+            state: &self.state,
             execute: &self.gate,
             transactions: &self.gate,
             caller: self.caller.clone(),
