@@ -1,9 +1,9 @@
 'use strict';
-// Open work ends with its credential, its target and its environment, and outlasts a lost quorum.
+// Open work ends with its credential, its rule, its target and its environment, and outlasts a lost quorum.
 
 const assert = require('node:assert/strict');
 const { createHash, createHmac, randomBytes } = require('node:crypto');
-const { once } = require('node:events');
+const { on, once } = require('node:events');
 const http = require('node:http');
 const http2 = require('node:http2');
 const path = require('node:path');
@@ -17,7 +17,7 @@ const { scratch, write } = require('./programs');
 const site = new Site(21700);
 const { env, secretId, secretKey } = site;
 process.env.YUNBASE_DEV_JSON = write('dev.json', JSON.stringify({ env, secretId, secretKey, http: [site.url] }));
-const { js3 } = require('../js/apps');
+const { js2, js3 } = require('../js/apps');
 const { Door, Watch } = require('../js/watching');
 const { retry } = require('../lib/wait');
 
@@ -52,7 +52,7 @@ async function createUser() {
   const [{ password }] = await site.rows('user', 'create', username);
   const answer = await post(`/auth/v1/signin?client_id=${env}`, { username, password });
   assert.ok(answer.access_token, JSON.stringify(answer));
-  return { username, token: answer.access_token };
+  return { username, token: answer.access_token, uid: answer.sub };
 }
 
 async function createKey() {
@@ -95,7 +95,10 @@ async function logIn(token) {
   socket.tell = (msgType, msgData) => socket.send(JSON.stringify({ msgType, requestId: 'r', watchId: 'w', msgData, exMsgData: { signStr } }), () => {});
   socket.ask = async (...message) => {
     socket.tell(...message);
-    return JSON.parse((await once(socket, 'message'))[0]).msgData;
+    for await (const [text] of on(socket, 'message')) {
+      const { msgType, msgData } = JSON.parse(text);
+      if (msgType !== 'PONG') return msgData;
+    }
   };
   await once(socket, 'open');
   await socket.ask('LOGIN', { envId: env });
@@ -120,6 +123,7 @@ const GRANTS = {
   },
 };
 const OF_USERS = Object.keys(GRANTS);
+const OF_FUNCTIONS = ['service', 'socket', 'function', 'route'];
 const STREAMS = ['service', 'socket', 'model', 'function'];
 
 /** Opens grants, and returns a function that lists those that still work. */
@@ -140,6 +144,34 @@ async function assertEnds(end, kinds, ...given) {
   await retry(async () => assert.deepEqual(await working(), []));
 }
 
+const IS_STAFF = 'get(`database.staff.${auth.uid}`).until > now';
+
+const execute = async (operation) => {
+  const answer = await post('/yunbase.v1.Data/Execute', { env, ...operation }, ROOT);
+  assert.equal(answer.code, undefined, JSON.stringify(answer));
+};
+const add = (collection, ...documents) => execute({ insert: { collection, documents } });
+const set = (collection, _id, $set) => execute({ update: { collection, filter: { _id }, update: { $set } } });
+const setRules = (collection, rules) => site.cli('rules', 'set', collection, 'custom', '--file', write(`${newName()}.json`, JSON.stringify(rules)));
+const tomorrow = () => Date.now() + 86400000;
+
+async function createClerk() {
+  const { uid, token } = await createUser();
+  await add('staff', { _id: uid, until: tomorrow() });
+  return {
+    token,
+    dismiss: () => site.cli('db', 'delete', 'staff', JSON.stringify({ _id: uid })),
+    employUntil: (until) => set('staff', uid, { until }),
+  };
+}
+
+async function createCollection(read) {
+  const name = newName();
+  await site.cli('db', 'collection', 'create', name);
+  await setRules(name, { read });
+  return name;
+}
+
 let upstream;
 const addOutside = (name) => Promise.all([
   site.cli('service', 'set', name, '--url', upstream),
@@ -152,17 +184,19 @@ before(async () => {
   cleanups.push(() => server.close().closeAllConnections());
   upstream = `http://127.0.0.1:${server.address().port}`;
   await site.bootstrap({ bootstrap_preset: 'open' });
-  for (const name of ['web', 'doomed']) {
+  const functions = ['web', 'doomed', 'guarded', 'listed'];
+  for (const name of functions) {
     write(`project/functions/${name}/scf_bootstrap`, '#!/bin/bash\nnode app.js\n');
     write(`project/functions/${name}/app.js`, `(${endless})(process.env.PORT || 9000);`);
   }
-  const routes = ['web', 'doomed'].map((name) => ({ path: `/${name}`, target: `function:${name}`, enableAuth: true }));
+  const routes = functions.map((name) => ({ path: `/${name}`, target: `function:${name}`, enableAuth: true }));
   write('project/cloudbaserc.json', JSON.stringify({ functionRoot: 'functions', gateway: { routes } }));
   await Promise.all([
     site.cli('deploy', path.join(scratch, 'project')),
     site.cli('policy', 'set', 'unsigned_file_urls=false'),
     site.cli('storage', 'cp', write('shared.txt', 'shared'), ':shared.txt'),
     site.cli('db', 'collection', 'create', 'notes'),
+    site.cli('db', 'collection', 'create', 'staff'),
     addOutside('outside'),
   ]);
 });
@@ -200,8 +234,71 @@ describe('open work ends', { concurrency: true }, () => {
     await assertEnds(remove, ['service', 'socket', 'model'], ROOT, 'brief');
   });
 
+  test('when the rule of its function, service or provider stops holding', async () => {
+    const { token, dismiss } = await createClerk();
+    await addOutside('ruled');
+    await site.cli('ai', 'set', 'ruled', '--rule', IS_STAFF);
+    await site.cli('policy', 'set', `invoke.ruled=${IS_STAFF}`, `invoke.guarded=${IS_STAFF}`);
+    const expiring = await createClerk();
+    await Promise.all([
+      assertEnds(dismiss, ['service', 'socket', 'model'], token, 'ruled'),
+      assertEnds(() => expiring.employUntil(Date.now() + 500), OF_FUNCTIONS, expiring.token, 'guarded'),
+    ]);
+  });
+
+  test('when its function stops listing users, unless a key opened it', async () => {
+    const { token } = await createUser();
+    await site.cli('policy', 'set', 'callers.listed=@users');
+    const ofKey = await open(OF_FUNCTIONS, ROOT, 'listed');
+    await assertEnds(() => site.cli('policy', 'set', 'callers.listed=@none'), OF_FUNCTIONS, token, 'listed');
+    assert.deepEqual(await ofKey(), OF_FUNCTIONS);
+  });
+
+  test('when the read rule of its watch stops holding, also after it has resumed', async () => {
+    const orders = { envId: env, collName: await createCollection(IS_STAFF) };
+    const [dismissed, expiring, staying] = await Promise.all([1, 2, 3].map(async () => {
+      const clerk = await createClerk();
+      const sockets = [await logIn(clerk.token), await logIn(clerk.token)];
+      const { queryID, currEvent } = await sockets[0].ask('INIT_WATCH', { ...orders, query: '{}' });
+      const resume = () => sockets[1].ask('REBUILD_WATCH', { ...orders, queryID, eventID: currEvent });
+      await resume();
+      const received = [[], []];
+      sockets.forEach((socket, at) => socket.on('message', (text) => {
+        const { msgType, msgData } = JSON.parse(text);
+        if (msgType !== 'PONG') received[at].push(...(msgData.events?.map(({ DocID }) => DocID) ?? [msgData.code]));
+      }));
+      return { ...clerk, resume, gets: (...all) => retry(() => assert.deepEqual(received, [all, all])) };
+    }));
+    const REFUSED = 'COLLECTION_PERMISSION_DENIED';
+    await staying.employUntil(tomorrow());
+    await dismissed.dismiss();
+    await add(orders.collName, { _id: 'first' });
+    await expiring.gets('first');
+    await expiring.employUntil(Date.now() + 1000);
+    await expiring.gets('first', REFUSED);
+    await add(orders.collName, { _id: 'second' });
+    await Promise.all([staying.gets('first', 'second'), expiring.gets('first', REFUSED), dismissed.gets(REFUSED)]);
+    assert.equal((await dismissed.resume()).code, REFUSED);
+  });
+
+  test('but a watch only loses a document that expires', async () => {
+    const [coupons, { token }] = await Promise.all([createCollection('doc.until > now'), createUser()]);
+    await add(coupons, { _id: 'brief', until: { $date: tomorrow() } }, { _id: 'lasting', until: { $date: tomorrow() } });
+    // Each SDK keeps one socket for an environment, and the last test needs that of js-sdk 3.
+    const db = (await js2(token)).database();
+    const watch = new Watch(db.collection(coupons).where({ until: db.command.gt(db.serverDate()) }));
+    await watch.until('the first result', ({ docs }) => docs.length === 2);
+    await set(coupons, 'brief', { until: { $date: Date.now() + 1000 } });
+    await watch.until('the expiry', ({ docs }) => docs.length === 1);
+    await set(coupons, 'brief', { code: 'secret' });
+    await set(coupons, 'lasting', { code: 'open' });
+    await watch.until('the change', ({ docs }) => docs[0].code === 'open');
+    assert.doesNotMatch(JSON.stringify(watch.snapshots), /secret/);
+    await watch.close();
+  });
+
   test('when its function is deleted', async () => {
-    await assertEnds(() => site.cli('fn', 'delete', 'doomed', '--yes'), ['service', 'socket', 'function', 'route'], ROOT, 'doomed');
+    await assertEnds(() => site.cli('fn', 'delete', 'doomed', '--yes'), OF_FUNCTIONS, ROOT, 'doomed');
   });
 });
 
@@ -300,6 +397,13 @@ describe('an upload in flight is not stored', () => {
       await assertNotStored(() => site.cli('user', verb, username, ...flags), OVER_HTTP, token);
     });
   }
+
+  test('after the storage rules have stopped allowing it', async (t) => {
+    const { token, dismiss } = await createClerk();
+    await setRules('_sys.files', { read: true, write: `auth.loginType != 'ANONYMOUS' && ${IS_STAFF}` });
+    t.after(() => site.cli('rules', 'set', '_sys.files', 'readonly'));
+    await assertNotStored(dismiss, OVER_HTTP, token);
+  });
 
   test('after key delete', async () => {
     const { id, token } = await createKey();
@@ -422,8 +526,9 @@ test('a lasting link does not serve the file that another user stores at its pat
 
 test('15 seconds without a quorum admit nothing new, and end only the sockets of watches, which resume', async () => {
   await site.grow();
-  await site.cli('rules', 'set', 'notes', 'readonly');
-  const [{ token }, other] = await Promise.all([createUser(), createUser()]);
+  await setRules('notes', { read: IS_STAFF });
+  await site.cli('policy', 'set', `invoke.outside=${IS_STAFF}`, `invoke.web=${IS_STAFF}`);
+  const [{ token }, other] = await Promise.all([createClerk(), createClerk()]);
   const kinds = [...STREAMS, 'route', 'watch'];
   const [working, upload, view] = await Promise.all([open(kinds, token), uploadUrl(token), viewUrl(token)]);
   const door = await Door.open(new URL(site.url).host);
@@ -445,5 +550,7 @@ test('15 seconds without a quorum admit nothing new, and end only the sockets of
   await site.cli('db', 'insert', 'notes', '{"_id": "after"}');
   await watch.until('the change', ({ docs }) => docs.length === 1, 60000);
   assert.deepEqual([await working(), watch.errors], [kinds, []]);
+  await other.dismiss();
+  await watch.until('an error', ({ errors }) => errors.length > 0);
   await watch.close();
 });

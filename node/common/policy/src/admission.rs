@@ -39,6 +39,19 @@ impl Admission for Enforcer {
         })
     }
 
+    fn readmit_call<'a>(
+        &'a self,
+        call: &'a FunctionCall,
+        has_triggers: bool,
+    ) -> BoxFuture<'a, Result<(), Failure>> {
+        Box::pin(async move {
+            match self.map.policy(&call.env) {
+                Some(policy) => self.invoke_rules.check(&policy, call, has_triggers).await,
+                None => Ok(()),
+            }
+        })
+    }
+
     fn admit_key<'a>(&'a self, call: &'a FunctionCall) -> BoxFuture<'a, Result<(), Failure>> {
         Box::pin(self.check_room_for_result(call))
     }
@@ -95,16 +108,12 @@ impl ModelAdmission for Enforcer {
         invoke::compile(rule).map(drop)
     }
 
-    fn admit_tokens<'a>(
+    fn check_user<'a>(
         &'a self,
         call: &'a FunctionCall,
         rule: &'a str,
-        tokens: u64,
-    ) -> BoxFuture<'a, Result<TokenMeter, Failure>> {
+    ) -> BoxFuture<'a, Result<(), Failure>> {
         Box::pin(async move {
-            let policy = self.map.policy(&call.env).unwrap_or_default();
-            let who = (call.env.as_str(), user_of(&call.caller));
-            self.count(&policy, who, REQUESTS).await?;
             if let (Caller::User(user), 0) = (&call.caller, call.depth)
                 && !self
                     .invoke_rules
@@ -118,6 +127,21 @@ impl ModelAdmission for Enforcer {
                 let code = ErrorCode::PermissionDenied;
                 return Err(Failure::new(code, message, Retry::Never));
             }
+            Ok(())
+        })
+    }
+
+    fn admit_tokens<'a>(
+        &'a self,
+        call: &'a FunctionCall,
+        rule: &'a str,
+        tokens: u64,
+    ) -> BoxFuture<'a, Result<TokenMeter, Failure>> {
+        Box::pin(async move {
+            let policy = self.map.policy(&call.env).unwrap_or_default();
+            let who = (call.env.as_str(), user_of(&call.caller));
+            self.count(&policy, who, REQUESTS).await?;
+            self.check_user(call, rule).await?;
             let allowances = self.tallies.allowances(&policy, who, TOKENS).await?;
             let holds = allowances.into_iter().map(|one| one.hold(tokens));
             let holds: Vec<_> = holds.collect::<Result<_, _>>()?;

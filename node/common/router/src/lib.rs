@@ -65,6 +65,7 @@ pub use contact::Contact;
 pub use cursors::SortedPage;
 pub use fail_fast::FailFast;
 pub use handle::{Leaders, OpenSessions, RouterHandle, SessionFuture};
+pub use user::decide_watch;
 
 /// Routes calls.
 pub struct Router {

@@ -11,10 +11,11 @@ use yunbase_base::clock::now_ms;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_consensus::GroupId;
 use yunbase_docdb_core::op::{FindOp, Op, OpReply};
+use yunbase_rules::enforce::watch::{Decision, Watcher};
 use yunbase_rules::limits::RECOMPILATIONS_MAX;
 use yunbase_rules::refusal::DENIED;
 use yunbase_rules::{
-    Collections, Denial, Documents, InForce, Principal, Rules, enforce, subject_of,
+    Collections, Denial, Documents, InForce, Principal, Rules, enforce, fill_in, subject_of,
 };
 
 use crate::Router;
@@ -95,38 +96,10 @@ impl Router {
         query: &RawDocument,
         deadline: Instant,
     ) -> Result<(RawDocumentBuf, u64), Failure> {
-        let call = Call {
-            caller: Caller::User(user.clone()),
-            env: env.to_owned(),
-            op: Op::Find {
-                collection: collection.to_owned(),
-                find: FindOp {
-                    filter: query.to_owned(),
-                    ..FindOp::default()
-                },
-            },
-            session: None,
-            read_level: ReadLevel::Linearizable,
-            deadline,
-            request_id: String::new(),
-        };
-        let group = self.group_of(env)?;
-        match self.enforced(group, &call, user, true).await? {
-            Op::Guarded { guard, .. } => {
-                // A query for one `_id` is refused where a reader is; a watcher of it sees nothing instead.
-                let restriction = if guard.before.is_empty() {
-                    guard.visible
-                } else {
-                    guard.before
-                };
-                Ok((restriction, guard.access_version))
-            }
-            _ => Err(Failure::new(
-                ErrorCode::SysErr,
-                "the access rules returned no guard",
-                Retry::Never,
-            )),
-        }
+        let now_ms = now_ms();
+        let decided = decide_watch(self, user, (env, collection), query, now_ms, deadline);
+        let (decision, version) = decided.await?;
+        Ok((decision.restriction(now_ms)?, version))
     }
 
     /// The operation, held to the rules. A refusal never reaches the database, which would notice outdated rules,
@@ -228,6 +201,48 @@ impl Router {
             .hear(&identity, collection, version, rules.clone());
         Ok((version, rules))
     }
+}
+
+/// Decides about a watch that was first opened at `opened_ms`. Also returns the version of the rules, which are read afresh.
+pub fn decide_watch<'a>(
+    router: &'a Router,
+    user: &'a Arc<EndUser>,
+    (env, collection): (&'a str, &'a str),
+    query: &'a RawDocument,
+    opened_ms: i64,
+    deadline: Instant,
+) -> BoxFuture<'a, Result<(Decision, u64), Failure>> {
+    Box::pin(async move {
+        let call = &Call {
+            caller: Caller::User(user.clone()),
+            env: env.to_owned(),
+            op: Op::Find {
+                collection: collection.to_owned(),
+                find: FindOp::default(),
+            },
+            session: None,
+            read_level: ReadLevel::Linearizable,
+            deadline,
+            request_id: String::new(),
+        };
+        let group = router.group_of(env)?;
+        subject_of(&call.op)?;
+        let (version, rules) = router.rules_of(group, call, collection, true).await?;
+        let watcher = Watcher {
+            user: user.clone(),
+            collection: collection.to_owned(),
+            rules,
+            filter: fill_in(query, user)?,
+            opened_ms,
+        };
+        let documents = GroupDocuments {
+            router,
+            group,
+            call,
+            afresh: true,
+        };
+        Ok((Decision::new(watcher, now_ms(), &documents).await?, version))
+    })
 }
 
 /// The node's own call for the sake of a user's, with its deadline.

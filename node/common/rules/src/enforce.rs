@@ -4,6 +4,8 @@
 //! The result carries the version of the rules that it was built from, and the database rejects it if that version is
 //! no longer current. Operations that are not listed here are denied to end users.
 
+pub mod watch;
+
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

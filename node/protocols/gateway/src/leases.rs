@@ -1,16 +1,26 @@
 //! The leases of the work that outlasts its request: streams, jobs, upload URLs and view tokens.
 
+use std::sync::Arc;
+use std::time::Duration;
+
 use futures::future::BoxFuture;
 use serde::Deserialize as _;
-use yunbase_auth::lease::{APPID_PREFIX, Holder, Lapse, Leases};
+use yunbase_auth::lease::{APPID_PREFIX, Holder, Lapse, Leases, Polls};
 use yunbase_auth::operators::access::Access;
 use yunbase_base::call::{Caller, Failure};
+use yunbase_base::error_code::ErrorCode;
+use yunbase_base::functions::call::FunctionCall;
 use yunbase_base::functions::keys::FunctionKeys;
 use yunbase_base::roles::Action;
 use yunbase_files::issuers::{Issuer, Issuers};
 use yunbase_files::{StorageError, StorageResult};
+use yunbase_proxy::Ending;
 
 use crate::GatewayState;
+use crate::streams::{Backends, Server, Stream};
+
+/// How long a client's stream can outlast the rule that admitted it, plus the time of one check.
+const READMISSION_INTERVAL: Duration = Duration::from_secs(3);
 
 impl GatewayState {
     pub(crate) fn leases(&self) -> Leases {
@@ -52,6 +62,41 @@ pub(crate) fn unless_function(holder: Holder) -> Holder {
     match holder {
         Holder::Key(id) if FunctionKeys::is_id(&id) => Holder::Nobody,
         holder => holder,
+    }
+}
+
+impl Stream {
+    /// Ends the stream with its lease, or when its server stops admitting its client. Keys and functions are not clients.
+    pub(crate) fn ending(&self, polls: &Polls, backends: Option<Arc<Backends>>) -> Ending {
+        let lapsed = polls.clone().ended(self.lease.clone());
+        let is_key = matches!(self.call.caller, Caller::Administrator { .. });
+        let Some(backends) = backends.filter(|_| !is_key && self.call.depth == 0) else {
+            return Ending::new(lapsed);
+        };
+        let refused = refusal(backends, self.server, self.call.clone());
+        Ending::new(async move {
+            tokio::select! {
+                failure = lapsed => failure,
+                failure = refused => failure,
+            }
+        })
+    }
+}
+
+/// Waits until `server` refuses the client of `call`. As with a lease, a check that gets no answer ends nothing.
+async fn refusal(backends: Arc<Backends>, server: Server, call: FunctionCall) -> Failure {
+    loop {
+        tokio::time::sleep(READMISSION_INTERVAL).await;
+        let check: BoxFuture<'_, _> = match server {
+            Server::Function => backends.functions.readmit(&call),
+            Server::Service => Box::pin(backends.upstreams.readmit(&call)),
+            Server::Model => Box::pin(backends.upstreams.readmit_chat(&call)),
+        };
+        if let Err(failure) = check.await
+            && failure.code == ErrorCode::PermissionDenied
+        {
+            return failure;
+        }
     }
 }
 

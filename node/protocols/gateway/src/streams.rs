@@ -6,7 +6,8 @@
 //! | `/v1/cloudrun/NAME/PATH` | a service, or else an HTTP function |
 //! | `/v1/ai/PROVIDER/PATH` | an AI provider |
 //!
-//! A stream ends with its lease: within seconds after its caller has signed out, or its server has been deleted.
+//! A stream ends with its lease: within seconds after its caller has signed out, or its server has been deleted. A client's
+//! stream also ends when the server's rule or list of callers stops admitting that client.
 
 mod redirects;
 
@@ -29,7 +30,7 @@ use yunbase_net::body::Members;
 use yunbase_net::connections::{Connections, Slot};
 use yunbase_net::head;
 use yunbase_proxy::headers::{self, CREDENTIALS, NODE_ERROR};
-use yunbase_proxy::{Ending, Forwarded, HttpFunctions, check_path};
+use yunbase_proxy::{Forwarded, HttpFunctions, check_path};
 use yunbase_upstreams::{ChatError, Upstreams};
 
 use self::redirects::Mount;
@@ -224,7 +225,7 @@ impl Stream {
         read: &[u8],
         polls: &Polls,
     ) -> Result<Response<Body>, Failure> {
-        let ending = Ending::new(polls.clone().ended(self.lease.clone()));
+        let ending = self.ending(polls, parts.extensions.get().cloned());
         parts.extensions.insert(ending.clone());
         let has_credentials = self.call.caller != Caller::System;
         let mut response = tokio::select! {

@@ -43,6 +43,9 @@ pub enum Holder {
         uid: String,
         /// The user's `_openid`. Work that was admitted under it ends when the user gives it up.
         openid: String,
+        /// With this, the serialized form is an [`EndUser`], to whom an upload applies the storage rules again. The tickets of
+        /// release 0.5.0 and earlier lack it.
+        login_type: Option<LoginType>,
         /// The session's id.
         session: String,
     },
@@ -83,6 +86,7 @@ impl Holder {
         Self::User {
             uid: user.uid.clone(),
             openid: user.openid.clone(),
+            login_type: Some(user.login_type),
             session: user.session.clone(),
         }
     }
@@ -254,6 +258,7 @@ impl Lease {
                 uid,
                 openid,
                 session,
+                ..
             } => {
                 let Some((auth, scope)) = leases.scope(env)? else {
                     return Ok(());

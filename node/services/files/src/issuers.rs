@@ -54,6 +54,11 @@ pub fn issue_upload(
     service.links.seal_upload(env, &issued)
 }
 
+/// The end user in the member `user` of an issuer. Tickets of release 0.5.0 and earlier lack the login type, and give `None`.
+pub(crate) fn user_of(issuer: &Value) -> Option<EndUser> {
+    EndUser::deserialize(issuer.get("user")?).ok()
+}
+
 pub(crate) async fn check(
     service: &FileService,
     env: &str,

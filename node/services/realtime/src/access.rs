@@ -7,6 +7,9 @@ use futures::future::BoxFuture;
 use yunbase_base::call::{Caller, Failure, KeyDirectory, Retry};
 use yunbase_base::clock::now_ms;
 use yunbase_base::error_code::ErrorCode;
+use yunbase_rules::enforce::watch::Decision;
+
+use crate::query::WatchQuery;
 
 /// Collections whose names begin so belong to the system.
 const SYSTEM_PREFIXES: [&str; 2] = ["_sys.", "_cluster."];
@@ -41,6 +44,18 @@ pub trait Access: Send + Sync + 'static {
         collection: &'a str,
         query: &'a RawDocument,
     ) -> BoxFuture<'a, Result<Grant, Failure>>;
+
+    /// Like [`Self::admit`] for the caller of `query`, whose filter is `filter`. Also returns the decision behind the grant, if
+    /// `get()` or `now` can change it.
+    #[doc(hidden)]
+    fn decide<'a>(
+        &'a self,
+        query: &'a WatchQuery,
+        filter: &'a RawDocument,
+    ) -> BoxFuture<'a, Result<(Grant, Option<Decision>), Failure>> {
+        let grant = self.admit(&query.opened_by, &query.env, &query.collection, filter);
+        Box::pin(async { Ok((grant.await?, None)) })
+    }
 
     /// A query with the caller's own placeholders filled in.
     fn fill(&self, caller: &Caller, query: RawDocumentBuf) -> Result<RawDocumentBuf, Failure> {

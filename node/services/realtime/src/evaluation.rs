@@ -124,7 +124,7 @@ impl Evaluation {
                     }
                     (true, false) => {
                         *count = count.saturating_sub(1);
-                        events.push(change.dequeued()?);
+                        events.push(change.dequeued(|after| self.query.is_readable(after))?);
                     }
                 }
                 Outcome::Done
@@ -148,7 +148,7 @@ impl Evaluation {
     ) -> Result<()> {
         if let (Members::First(old), Some(limit)) = (&self.members, self.query.query.limit) {
             let new = Window::new(&self.query, limit, self.spare_max, documents)?;
-            new.replace(old, Some(cause), events)?;
+            new.replace(&self.query, old, Some(cause), events)?;
             self.members = Members::First(new);
         }
         self.position = position;

@@ -78,6 +78,14 @@ impl Event {
         Self::new(data, queue, id_of(document), Image::Nothing)
     }
 
+    /// The document that it carries.
+    pub(crate) fn document(&self) -> Option<&Arc<RawDocumentBuf>> {
+        match &self.image {
+            Image::Whole(document) | Image::Fields(_, document) => Some(document),
+            Image::Nothing => None,
+        }
+    }
+
     /// The members behind `ID`, up to and with the closing brace.
     pub(crate) fn text(&self) -> Result<Arc<str>, ejson::Error> {
         if let Some(text) = self.text.get() {
@@ -97,12 +105,8 @@ impl Event {
         write_value(&mut out, self.id.as_raw_bson_ref(), Dialect::Json)?;
         out.push_str(r#","Doc":"#);
         // Also beside the paths: some clients can only take the document.
-        let document = match &self.image {
-            Image::Whole(document) | Image::Fields(_, document) => Some(document),
-            Image::Nothing => None,
-        };
         let mut inner = String::new();
-        if let Some(document) = document {
+        if let Some(document) = self.document() {
             write_document(&mut inner, document, Dialect::Json)?;
         }
         write_json_string(&mut out, &inner);
@@ -193,12 +197,14 @@ impl Images {
         self.event(self.changed(), QueueType::Update)
     }
 
-    /// The document left a result.
-    pub(crate) fn dequeued(&self) -> Result<Arc<Event>, Error> {
-        let data = if self.after.is_some() {
-            self.changed()
-        } else {
-            DataType::Remove
+    /// The document left a result. A user who may not read its new version sees a removal.
+    pub(crate) fn dequeued(
+        &self,
+        is_readable: impl FnOnce(&RawDocumentBuf) -> Result<bool, Error>,
+    ) -> Result<Arc<Event>, Error> {
+        let data = match &self.after {
+            Some(after) if is_readable(after)? => self.changed(),
+            _ => DataType::Remove,
         };
         self.event(data, QueueType::Dequeue)
     }
@@ -224,7 +230,7 @@ impl Images {
             .or(self.before.as_ref())
             .ok_or_else(|| Error::internal("a change record has no document image"))?;
         let image = match (&self.after, data, queue) {
-            (None, ..) => Image::Nothing,
+            (None, ..) | (_, DataType::Remove, _) => Image::Nothing,
             (Some(after), DataType::Update, QueueType::Update | QueueType::Dequeue) => {
                 Image::Fields(self.fields(after)?, after.clone())
             }
@@ -298,7 +304,7 @@ mod tests {
     #[test]
     fn a_removal_carries_nothing_and_a_replacement_all() {
         let removed = change(ChangeKind::Remove, Some(rawdoc! { "_id": "a" }), None);
-        let event = parsed(&removed.dequeued().unwrap(), 1);
+        let event = parsed(&removed.dequeued(|_| Ok(true)).unwrap(), 1);
         assert_eq!(
             (&event["DataType"], &event["Doc"]),
             (&"remove".into(), &"".into())
@@ -308,7 +314,7 @@ mod tests {
             Some(rawdoc! { "_id": "a", "n": 1 }),
             Some(rawdoc! { "_id": "a" }),
         );
-        let event = parsed(&replaced.dequeued().unwrap(), 1);
+        let event = parsed(&replaced.dequeued(|_| Ok(true)).unwrap(), 1);
         assert_eq!(
             (&event["DataType"], &event["Doc"]),
             (&"replace".into(), &r#"{"_id":"a"}"#.into())

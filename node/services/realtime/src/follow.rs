@@ -8,16 +8,19 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use yunbase_base::call::{EndUser, Failure, Retry};
+use yunbase_base::clock::now_ms;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_docdb_core::Position;
 use yunbase_docdb_core::change_log::{Change, ChangeKind, ChangesError};
 use yunbase_docdb_core::moving::MOVES;
+use yunbase_rules::refusal::DENIED;
 
 use crate::ending::Ending;
 use crate::evaluation::{Evaluation, Outcome};
 use crate::event::{Event, Images};
 use crate::limits::Limits;
 use crate::outbox::{Subscriber, Texts};
+use crate::permit::{Inputs, Review};
 use crate::query::{QueryKey, WatchQuery};
 use crate::registry::Registry;
 use crate::source::ChangeSource;
@@ -49,6 +52,9 @@ pub(crate) struct Follower {
     position: Position,
     registry: Registry<Shared>,
     by_key: HashMap<QueryKey, u64>,
+    inputs: Inputs,
+    /// `now` in rules.
+    pub(crate) clock: fn() -> i64,
 }
 
 impl Follower {
@@ -59,6 +65,8 @@ impl Follower {
             position: Position::default(),
             registry: Registry::default(),
             by_key: HashMap::new(),
+            inputs: Inputs::default(),
+            clock: now_ms,
         }
     }
 
@@ -75,11 +83,16 @@ impl Follower {
         (0..READS_MAX).all(|_| !self.is_idle() && self.advance())
     }
 
-    /// Lets go of watches that have been closed.
+    /// Lets go of watches that have been closed, and confirms the permits whose time has come.
     pub(crate) fn sweep(&mut self) {
-        let mut empty = Vec::new();
+        let review = self.review();
+        let (mut empty, mut due) = (Vec::new(), Vec::new());
         for (number, shared) in self.registry.values_mut() {
             shared.subscribers.retain(|subscriber| {
+                let permit = subscriber.permit.as_ref();
+                if permit.is_some_and(|permit| permit.is_due(review.now_ms)) {
+                    due.push(number);
+                }
                 !subscriber.watch.is_closed() && !subscriber.outbox.is_closed()
             });
             if shared.subscribers.is_empty() {
@@ -89,6 +102,15 @@ impl Follower {
         for number in empty {
             self.remove(number);
         }
+        due.dedup();
+        for number in due {
+            self.tell(number, &review);
+        }
+        self.inputs.sweep();
+    }
+
+    fn review(&self) -> Review {
+        Review::new(self.source.clone(), self.limits.clone(), (self.clock)())
     }
 
     /// If joining fails, dropping the subscriber asks the watch to resume.
@@ -107,32 +129,41 @@ impl Follower {
             .and_then(|number| self.registry.get_mut(number))
             .map(|shared| shared.evaluation.position);
         let meeting = shared_at.map_or(self.position, |at| at.max(self.position));
+        let query = evaluation.query.clone();
         match self.catch_up(&mut evaluation, meeting, subscriber.user.as_deref()) {
-            Ok(Some(events)) => match texts(&events) {
-                Ok(texts) if subscriber.events(&texts) => {}
-                _ => return,
-            },
+            Ok(Some(events)) => {
+                let goes_on = is_permitted(&mut subscriber, &query.query, &events, &self.review())
+                    && texts(&events).is_ok_and(|texts| subscriber.events(&texts));
+                if !goes_on {
+                    return;
+                }
+            }
             Ok(None) => return,
             Err(failure) if failure.is_moved() => return,
             Err(failure) => return subscriber.fail(&failure.code, &failure.message),
         }
-        if let Some(number) = present
-            && evaluation.position <= meeting
-            && let Some(shared) = self.registry.get_mut(number)
-        {
-            shared.subscribers.push(subscriber);
-            return;
-        }
-        let query = evaluation.query.clone();
-        let shared = Shared {
-            evaluation,
-            key: key.clone(),
-            subscribers: vec![subscriber],
-            untold: Vec::new(),
+        let number = match present {
+            Some(number) if shared_at.is_some() && evaluation.position <= meeting => number,
+            _ => {
+                let shared = Shared {
+                    evaluation,
+                    key: key.clone(),
+                    subscribers: Vec::new(),
+                    untold: Vec::new(),
+                };
+                // A query whose anchor cannot be parsed has been refused before.
+                let Ok(number) = self.registry.insert(&query, shared) else {
+                    return;
+                };
+                self.by_key.insert(key, number);
+                number
+            }
         };
-        // A query whose anchor cannot be parsed has been refused before.
-        if let Ok(number) = self.registry.insert(&query, shared) {
-            self.by_key.insert(key, number);
+        if let Some(permit) = &mut subscriber.permit {
+            self.inputs.add(&query.query.env, number, permit);
+        }
+        if let Some(shared) = self.registry.get_mut(number) {
+            shared.subscribers.push(subscriber);
         }
     }
 
@@ -203,17 +234,21 @@ impl Follower {
             }
         };
         let mut touched = Vec::new();
-        let mut endings = Vec::new();
+        let changes = read.changes.iter();
+        let endings: Vec<_> = changes
+            .filter_map(|(_, change)| Ending::of(change))
+            .collect();
+        self.end(&endings);
         for (position, change) in read.changes {
-            endings.extend(Ending::of(&change));
+            self.inputs.invalidate(&change, &mut touched);
             self.change(position, change, &mut touched);
         }
         self.position = read.next;
-        self.end(&endings);
         touched.sort_unstable();
         touched.dedup();
+        let review = self.review();
         for number in touched {
-            self.tell(number);
+            self.tell(number, &review);
         }
         read.has_more
     }
@@ -258,9 +293,9 @@ impl Follower {
                 Ok(()) => touched.push(number),
                 Err(failure) if failure.is_moved() => drop(self.remove(number)),
                 Err(failure) => {
-                    self.tell(number);
+                    self.tell(number, &self.review());
                     if let Some(shared) = self.remove(number) {
-                        for subscriber in shared.subscribers {
+                        for mut subscriber in shared.subscribers {
                             subscriber.fail(&failure.code, &failure.message);
                         }
                     }
@@ -281,7 +316,7 @@ impl Follower {
                 let user = subscriber.user.as_deref();
                 user.is_some_and(|user| why_ended(endings, &query.query, user).is_some())
             });
-            for subscriber in ended {
+            for mut subscriber in ended {
                 let user = subscriber.user.clone();
                 if let Some(failure) = user.and_then(|user| why_ended(endings, &query.query, &user))
                 {
@@ -292,17 +327,24 @@ impl Follower {
         self.sweep();
     }
 
-    fn tell(&mut self, number: u64) {
+    fn tell(&mut self, number: u64, review: &Review) {
         let Some(shared) = self.registry.get_mut(number) else {
             return;
         };
         let events = std::mem::take(&mut shared.untold);
+        let query = &shared.evaluation.query.query;
         match texts(&events) {
-            Ok(texts) => shared
-                .subscribers
-                .retain_mut(|subscriber| subscriber.events(&texts)),
+            Ok(texts) => shared.subscribers.retain_mut(|subscriber| {
+                if !is_permitted(subscriber, query, &events, review) {
+                    return false;
+                }
+                if let Some(permit) = &mut subscriber.permit {
+                    self.inputs.add(&query.env, number, permit);
+                }
+                subscriber.events(&texts)
+            }),
             Err(failure) => {
-                for subscriber in std::mem::take(&mut shared.subscribers) {
+                for mut subscriber in std::mem::take(&mut shared.subscribers) {
                     subscriber.fail(&failure.code, &failure.message);
                 }
             }
@@ -326,6 +368,26 @@ pub(crate) fn is_move(change: &Change, position: Position, evaluation: &Evaluati
     change.collection == MOVES
         && change.env == evaluation.query.query.env
         && position > evaluation.position
+}
+
+/// Whether `subscriber` may have `events` and go on. If not, it has been refused, or resumes once it is dropped.
+fn is_permitted(
+    subscriber: &mut Subscriber,
+    query: &WatchQuery,
+    events: &[Arc<Event>],
+    review: &Review,
+) -> bool {
+    let Some(permit) = &mut subscriber.permit else {
+        return true;
+    };
+    let confirmed = permit.confirm(query, events, review);
+    confirmed.unwrap_or_else(|failure| {
+        if failure.code == DENIED {
+            let code = ErrorCode::CollectionPermissionDenied;
+            subscriber.fail(code.as_str(), &failure.message);
+        }
+        false
+    })
 }
 
 fn why_ended(endings: &[Ending], query: &WatchQuery, user: &EndUser) -> Option<Failure> {

@@ -17,6 +17,7 @@ use yunbase_base::functions::keys::FunctionKeys;
 use yunbase_base::scan_threads::{ScanError, ScanThreads};
 use yunbase_base::signed_token::TokenSigner;
 use yunbase_docdb_core::Position;
+use yunbase_rules::enforce::watch::Decision;
 
 use crate::access::{Access, Grant, Standing};
 use crate::evaluation::Evaluation;
@@ -26,6 +27,7 @@ use crate::limits::Limits;
 use crate::message::{self, InitWatch, Resume};
 use crate::metrics::Counters;
 use crate::outbox::{Outbox, Subscriber, Texts, Watch};
+use crate::permit::{Permit, first_expiry};
 use crate::query::{Compiled, WatchQuery};
 use crate::query_id::{QueryId, fingerprint};
 use crate::replay::{Replay, Replayed};
@@ -40,6 +42,7 @@ const ADMISSIONS_MAX: usize = 3;
 const NOTHING: &str = r#""DataType":"init","QueueType":"init","DocID":"","Doc":"{\"_id\":\"\"}"}"#;
 const NOTHING_ENDS: &str = r#""DataType":"remove","QueueType":"dequeue","DocID":"","Doc":""}"#;
 
+type ListAndPermit = (String, Option<Box<Permit>>);
 type ServiceEnd = Box<dyn Fn() -> BoxFuture<'static, ()> + Send + Sync>;
 
 /// What all sockets of a node share.
@@ -140,19 +143,18 @@ impl Hub {
             limit: message::limit(asked.limit.as_ref(), &self.limits)?,
             now_ms,
         };
-        let mut grant = self.admit(&opening, &query).await?;
+        let (mut grant, mut decision) = self.admit(&query).await?;
         let mut admissions = 1;
         let first = loop {
             query.restriction.clone_from(&grant.restriction);
+            let tell = list_and_permit(0, decision, now_ms);
             let first = self
-                .first_result(query.clone(), opening.deadline, |documents| {
-                    event_list(documents, 0)
-                })
+                .first_result(query.clone(), opening.deadline, tell)
                 .await?;
             match self.changed(&opening, &query, &grant).await? {
                 None => break first,
                 Some(_) if admissions == ADMISSIONS_MAX => return Err(rules_change_too_often()),
-                Some(new) => grant = new,
+                Some(new) => (grant, decision) = new,
             }
             admissions += 1;
         };
@@ -160,19 +162,21 @@ impl Hub {
             .seal(&self.seal, &query.env)
             .ok_or_else(not_founded)?
             .into();
+        let (list, permit) = first.told;
         let watch = Watch::new(opening.watch_id.clone(), query_id, FIRST_NUMBER);
         opening.outbox.answer(message::init_event(
             &watch.watch_id,
             &opening.request_id,
             &watch.query_id,
             FIRST_NUMBER,
-            &first.told,
+            &list,
         ));
         self.follow(
             first.group,
             &first.source,
             first.evaluation,
             &watch,
+            permit,
             opening,
         )
         .await;
@@ -183,6 +187,7 @@ impl Hub {
     ///
     /// A query without limit gets exactly the events that it missed. One with a limit, and one whose beginning the
     /// change log no longer holds, gets its whole result again as one step, which replaces the client's documents.
+    /// So does one whose rule compares its documents with `now`, because some of them may have expired.
     pub(crate) async fn resume(
         &self,
         opening: Opening,
@@ -206,19 +211,24 @@ impl Hub {
             limit: id.limit,
             now_ms: id.now_ms,
         };
-        let grant = self.admit(&opening, &query).await?;
+        let (grant, decision) = self.admit(&query).await?;
         if fingerprint(&grant.restriction) != id.restriction {
             return Err(resync(
                 "the caller's read permissions have changed since the watch began",
             ));
         }
-        query.restriction.clone_from(&grant.restriction);
+        let now_ms = now_ms();
+        let timed = decision.as_ref().filter(|decision| decision.is_timed());
+        query.restriction = match timed {
+            Some(decision) => decision.restriction(now_ms)?,
+            None => grant.restriction.clone(),
+        };
         self.counters.resumed();
         let query_id: Arc<str> = asked.query_id.as_str().into();
         let (group, source, replayed) = loop {
             self.sources.locate(&query.env, opening.deadline).await?;
             let (group, source) = self.sources.of_env(&query.env)?;
-            if query.limit.is_some() {
+            if query.limit.is_some() || timed.is_some() {
                 break (group, source, Replayed::TooOld);
             }
             source.barrier(opening.deadline).await?;
@@ -260,7 +270,8 @@ impl Hub {
                 let (last, list) = numbered(asked.event_id, &texts);
                 let watch = Watch::new(opening.watch_id.clone(), query_id, last);
                 answer(&watch, last, &list);
-                self.follow(group, &source, *evaluation, &watch, opening)
+                let permit = decision.map(|decision| Permit::new(decision, None));
+                self.follow(group, &source, *evaluation, &watch, permit, opening)
                     .await;
                 watch
             }
@@ -275,26 +286,20 @@ impl Hub {
             Replayed::Beyond => return Err(resync("the eventID was never issued")),
             Replayed::TooOld => {
                 let last = asked.event_id.saturating_add(1);
+                let tell = list_and_permit(last, decision, now_ms);
                 let first = self
-                    .first_result(query.clone(), opening.deadline, move |documents| {
-                        event_list(documents, last)
-                    })
+                    .first_result(query.clone(), opening.deadline, tell)
                     .await?;
                 if self.changed(&opening, &query, &grant).await?.is_some() {
                     return Err(resync(
                         "the caller's read permissions have changed in the meantime",
                     ));
                 }
-                let list = if first.told.is_empty() {
-                    let nothing: Texts = Arc::new([NOTHING.into(), NOTHING_ENDS.into()]);
-                    let mut list = String::new();
-                    for text in nothing.iter() {
-                        event::append(&mut list, last, text);
-                    }
-                    list
-                } else {
-                    first.told
-                };
+                let (mut list, permit) = first.told;
+                if list.is_empty() {
+                    event::append(&mut list, last, NOTHING);
+                    event::append(&mut list, last, NOTHING_ENDS);
+                }
                 let watch = Watch::new(opening.watch_id.clone(), query_id, last);
                 answer(&watch, last, &list);
                 self.follow(
@@ -302,6 +307,7 @@ impl Hub {
                     &first.source,
                     first.evaluation,
                     &watch,
+                    permit,
                     opening,
                 )
                 .await;
@@ -311,15 +317,8 @@ impl Hub {
         Ok(watch)
     }
 
-    async fn admit(&self, opening: &Opening, query: &WatchQuery) -> Result<Grant, Failure> {
-        self.access
-            .admit(
-                &opening.caller,
-                &opening.env,
-                &query.collection,
-                &query.filter,
-            )
-            .await
+    async fn admit(&self, query: &WatchQuery) -> Result<(Grant, Option<Decision>), Failure> {
+        self.access.decide(query, &query.filter).await
     }
 
     /// What an end user is admitted to now that the answer has been read, unless it is what it was before: whatever has
@@ -329,7 +328,7 @@ impl Hub {
         opening: &Opening,
         query: &WatchQuery,
         grant: &Grant,
-    ) -> Result<Option<Grant>, Failure> {
+    ) -> Result<Option<(Grant, Option<Decision>)>, Failure> {
         let standing = self.access.try_standing(&opening.caller, &opening.env);
         if standing.await? == Standing::Ended {
             return Err(Failure::new(
@@ -341,8 +340,8 @@ impl Hub {
         if !matches!(opening.caller, Caller::User(_)) {
             return Ok(None);
         }
-        let new = self.admit(opening, query).await?;
-        Ok((new.version != grant.version).then_some(new))
+        let new = self.admit(query).await?;
+        Ok((new.0.version != grant.version).then_some(new))
     }
 
     fn tasks(&self, group: u32, source: &Arc<dyn ChangeSource>) -> GroupTasks {
@@ -361,6 +360,7 @@ impl Hub {
         source: &Arc<dyn ChangeSource>,
         evaluation: Evaluation,
         watch: &Arc<Watch>,
+        permit: Option<Box<Permit>>,
         opening: Opening,
     ) {
         let user = match opening.caller {
@@ -372,7 +372,8 @@ impl Hub {
             }
             Caller::Administrator { .. } | Caller::System => None,
         };
-        let subscriber = Subscriber::new(watch.clone(), opening.outbox, user);
+        let mut subscriber = Subscriber::new(watch.clone(), opening.outbox, user);
+        subscriber.permit = permit;
         let join = Join {
             evaluation,
             subscriber,
@@ -385,7 +386,7 @@ impl Hub {
         &self,
         query: WatchQuery,
         deadline: Instant,
-        tell: impl FnOnce(&[RawDocumentBuf]) -> Result<T, Failure> + Copy + Send + 'static,
+        tell: impl FnOnce(&[RawDocumentBuf]) -> Result<T, Failure> + Clone + Send + 'static,
     ) -> Result<FirstResult<T>, Failure> {
         let compiled = Arc::new(Compiled::new(query)?);
         loop {
@@ -394,7 +395,7 @@ impl Hub {
                 .map_err(|_| overloaded("too many watches are being opened at once"))?;
             let (group, source) = self.sources.of_env(&compiled.query.env)?;
             source.barrier(deadline).await?;
-            let (query, limits) = (compiled.clone(), self.limits.clone());
+            let (query, limits, tell) = (compiled.clone(), self.limits.clone(), tell.clone());
             let find = (query.query).find(limits.documents_max, limits.spare_documents);
             let first = if let Some(scanner) = source.scanner() {
                 // It has its own bounds, under which a short query passes long ones.
@@ -451,6 +452,21 @@ fn first_of<T>(
         count,
         told,
     })
+}
+
+/// Converts a result that was restricted at `time_ms` to its events under `number`, and the permit of its watch.
+fn list_and_permit(
+    number: u64,
+    decision: Option<Decision>,
+    time_ms: i64,
+) -> impl FnOnce(&[RawDocumentBuf]) -> Result<ListAndPermit, Failure> + Clone {
+    move |documents| {
+        let permit = decision.map(|decision| {
+            let expiry_ms = first_expiry(&decision, documents, time_ms);
+            Permit::new(decision, expiry_ms)
+        });
+        Ok((event_list(documents, number)?, permit))
+    }
 }
 
 /// The events that deliver a first result, all of them under one number.

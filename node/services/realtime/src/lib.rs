@@ -8,7 +8,8 @@
 //!
 //! # The path of an event
 //! `follow` reads the change log once for all watches of a group, `registry` finds the affected queries, `evaluation`
-//! turns the change into events, `outbox` queues them, and `socket` (WebSocket) or `stream` (gRPC) sends them.
+//! turns the change into events, `outbox` queues them, and `socket` (WebSocket) or `stream` (gRPC) sends them. `ending` and
+//! `permit` withhold them from an end user who may no longer read them.
 //!
 //! # Resuming
 //! A query id records the query and the log position of its first result. The events of a query without a limit are a
@@ -26,6 +27,7 @@ pub mod limits;
 mod message;
 pub mod metrics;
 mod outbox;
+mod permit;
 pub mod query;
 mod query_id;
 mod registry;

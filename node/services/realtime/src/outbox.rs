@@ -14,6 +14,7 @@ use yunbase_base::call::{EndUser, KeyDirectory};
 
 use crate::limits::Limits;
 use crate::metrics::Counters;
+use crate::permit::Permit;
 use crate::{event, message};
 
 /// Closes a socket whose session or key has ended. Clients do not reconnect after this code.
@@ -351,6 +352,8 @@ pub(crate) struct Subscriber {
     pub(crate) outbox: Arc<Outbox>,
     /// Who watches under access rules and a sign-in; `None`: an administrator.
     pub(crate) user: Option<Arc<EndUser>>,
+    /// Present if the read rule depends on `get()` or `now`.
+    pub(crate) permit: Option<Box<Permit>>,
     ended: bool,
 }
 
@@ -360,6 +363,7 @@ impl Subscriber {
             watch,
             outbox,
             user,
+            permit: None,
             ended: false,
         }
     }
@@ -373,7 +377,7 @@ impl Subscriber {
     }
 
     /// Ends the watch with an error.
-    pub(crate) fn fail(mut self, code: &str, text: &str) {
+    pub(crate) fn fail(&mut self, code: &str, text: &str) {
         self.ended = true;
         if !self.watch.is_closed() {
             self.watch.close();

@@ -130,6 +130,16 @@ impl Compiled {
         within_write_budget(|| self.filter.matches(document))
     }
 
+    /// Whether `document` matches the restriction alone.
+    pub(crate) fn is_readable(&self, document: &RawDocument) -> Result<bool> {
+        let (restriction, now_ms) = (&self.query.restriction, self.query.now_ms);
+        if restriction.is_empty() {
+            return Ok(true);
+        }
+        let readable = Filter::parse(restriction, &FilterContext { now_ms })?;
+        within_write_budget(|| readable.matches(document))
+    }
+
     /// Where a document stands among the matches: first by the order, then by `_id`.
     pub(crate) fn place(&self, document: &RawDocument) -> Result<Vec<u8>> {
         let mut place = self.sort.key(document)?;

@@ -19,7 +19,7 @@ use yunbase_docdb_core::Position;
 use yunbase_docdb_core::change_log::ChangesError;
 
 use crate::evaluation::Evaluation;
-use crate::event::{Event, Image, Images, QueueType, id_of};
+use crate::event::{Event, Images, QueueType, id_of};
 use crate::follow::follow;
 use crate::hub::Hub;
 use crate::limits::Limits;
@@ -208,10 +208,7 @@ impl ResultChange {
     }
 
     fn of(event: &Arc<Event>) -> Self {
-        let document = match &event.image {
-            Image::Whole(document) | Image::Fields(_, document) => Some(document.clone()),
-            Image::Nothing => None,
-        };
+        let document = event.document().cloned();
         let (turn, document) = match event.queue {
             QueueType::Init | QueueType::Enqueue => (Turn::Entered, document),
             QueueType::Update => (Turn::Changed, document),

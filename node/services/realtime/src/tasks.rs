@@ -19,7 +19,7 @@ use crate::source::ChangeSource;
 const JOINS_QUEUED: usize = 256;
 /// Watches taken in between two looks at the log.
 const JOINS_AT_ONCE: usize = 64;
-/// Pause between looks for watches that have been closed.
+/// Pause between looks for watches that have been closed, or whose permits are due.
 const SWEEP_INTERVAL: Duration = Duration::from_secs(1);
 
 /// How to reach the tasks of a group.

@@ -4,14 +4,14 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Instant;
 
 use bson::{Document, RawDocumentBuf};
 use futures::future::BoxFuture;
 use serde_json::{Map, Value};
 use tokio::sync::watch;
-use yunbase_base::call::{Failure, KeyDirectory, Retry};
+use yunbase_base::call::{Failure, KeyDirectory, Retry, overloaded};
 use yunbase_base::ejson::{Dialect, write_document};
 use yunbase_base::scan_threads::ScanThreads;
 use yunbase_base::signed_token::TokenSigner;
@@ -35,6 +35,8 @@ pub(crate) const NOW_MS: i64 = 1_700_000_000_000;
 /// One group with one replica.
 pub struct Fixture {
     pub(crate) database: Database,
+    pub(crate) finds: AtomicU64,
+    pub(crate) fails_finds: AtomicBool,
     log_index: AtomicU64,
     news: watch::Sender<u64>,
 }
@@ -53,6 +55,8 @@ impl Fixture {
         let store = Box::new(MemoryStore::new());
         let bed = Self {
             database: Database::open(store, Options { retention }).unwrap(),
+            finds: AtomicU64::new(0),
+            fails_finds: AtomicBool::new(false),
             log_index: AtomicU64::new(0),
             news: watch::Sender::new(0),
         };
@@ -177,6 +181,10 @@ impl ChangeSource for Fixture {
         limits: &Limits,
         deadline: Instant,
     ) -> Result<(Vec<RawDocumentBuf>, Position), Failure> {
+        self.finds.fetch_add(1, Ordering::Relaxed);
+        if self.fails_finds.load(Ordering::Relaxed) {
+            return Err(overloaded("no answer"));
+        }
         let (env, collection) = (&query.env, &query.collection);
         find_in(
             &self.database,

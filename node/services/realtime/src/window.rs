@@ -116,7 +116,7 @@ impl Window {
             .is_some_and(|place| self.shown.contains_key(place));
         match (was_shown, is_shown) {
             (true, true) => events.push(change.updated()?),
-            (true, false) => events.push(change.dequeued()?),
+            (true, false) => events.push(change.dequeued(|after| query.is_readable(after))?),
             (false, true) | (false, false) => {}
         }
         let is_changed = |place: &Vec<u8>| is.as_ref() == Some(place);
@@ -198,6 +198,7 @@ impl Window {
     /// one is known.
     pub(crate) fn replace(
         &self,
+        query: &Compiled,
         old: &Self,
         cause: Option<&Images>,
         events: &mut Vec<Arc<Event>>,
@@ -219,7 +220,9 @@ impl Window {
                 continue;
             }
             events.push(match cause {
-                Some(cause) if caused.as_ref() == Some(&id) => cause.dequeued()?,
+                Some(cause) if caused.as_ref() == Some(&id) => {
+                    cause.dequeued(|after| query.is_readable(after))?
+                }
                 _ => Event::bare(DataType::Limit, QueueType::Dequeue, document),
             });
         }

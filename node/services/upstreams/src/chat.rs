@@ -56,6 +56,15 @@ impl From<Failure> for ChatError {
 }
 
 impl Upstreams {
+    /// Fails with `PERMISSION_DENIED` if the rule of its provider no longer admits the caller of `call`.
+    pub async fn readmit_chat(&self, call: &FunctionCall) -> Result<(), Failure> {
+        let (scope, name) = (scope_of(call), &call.function);
+        match self.store.get::<Provider>(&scope, PROVIDERS, name).await? {
+            Some(provider) => self.admission.check_user(call, &provider.record.rule).await,
+            None => Ok(()),
+        }
+    }
+
     /// Answers the request `body` with the provider that `call` names. `path` is what follows that name in the URL.
     /// `usage_by_default` applies to a stream without `stream_options.include_usage`.
     pub async fn chat(

@@ -105,6 +105,15 @@ impl Upstreams {
         Ok(response)
     }
 
+    /// Fails with `PERMISSION_DENIED` if [`Self::forward`] would no longer admit the caller of `call`.
+    pub async fn readmit(&self, call: &FunctionCall) -> Result<(), Failure> {
+        let (scope, name) = (scope_of(call), &call.function);
+        match self.store.get::<Service>(&scope, SERVICES, name).await? {
+            Some(_) => self.admission.readmit_call(call, false).await,
+            None => self.functions.readmit(call).await,
+        }
+    }
+
     fn client(&self) -> Result<&HttpClient, Failure> {
         let client = self.client.get_or_init(|| {
             let tls = public_client_config().map_err(|error| error.to_string())?;

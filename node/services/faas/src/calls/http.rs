@@ -12,6 +12,7 @@ use yunbase_base::ejson::well_formed_bytes;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::call::{FunctionAnswer, FunctionCall, Source};
 use yunbase_base::functions::paths::{AUTH_PREFIX, bare};
+use yunbase_base::policy::callers::USERS;
 use yunbase_base::system_store::Scope;
 use yunbase_functions::{Ended, Runner};
 use yunbase_proxy::{
@@ -19,6 +20,7 @@ use yunbase_proxy::{
 };
 
 use super::{Calls, completed, ended_call, scope_of};
+use crate::access::refusal;
 use crate::logs::OK;
 use crate::record::LogRecord;
 use crate::registry::Runnable;
@@ -186,6 +188,25 @@ impl HttpFunctions for Calls {
         call: &'a FunctionCall,
     ) -> BoxFuture<'a, Result<HeaderMap, Failure>> {
         Box::pin(self.0.identities.headers(call))
+    }
+
+    fn readmit<'a>(&'a self, call: &'a FunctionCall) -> BoxFuture<'a, Result<(), Failure>> {
+        Box::pin(async move {
+            let (parts, scope, function) = (&self.0, scope_of(call), &call.function);
+            let policy = parts.map.policy(&call.env).unwrap_or_default();
+            let callers = policy.callers(function);
+            if callers.is_some_and(|list| !list.admits(USERS)) {
+                let problem = format!("`{function}` no longer accepts calls from users");
+                return Err(refusal(&problem, function, USERS));
+            }
+            let Some(admission) = parts.admission.get() else {
+                return Ok(());
+            };
+            let version = &parts.registry.find(&scope, function, None).await?.version;
+            let is_triggered = version.config.has_triggers()
+                || parts.closed_as(&scope, &policy, version).await?.is_some();
+            admission.readmit_call(call, is_triggered).await
+        })
     }
 
     fn forward(&self, forwarded: Forwarded) -> BoxFuture<'_, Result<Response<Body>, Failure>> {

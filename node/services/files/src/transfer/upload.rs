@@ -9,7 +9,7 @@
 //!
 //! All of them treat a response without a body as success. The ticket specifies the path, the expiry, the uploader and
 //! the maximum size. The URL or the `key` field must name that path. The credential behind the ticket is checked before
-//! the content is read, and again before the file is committed.
+//! the content is read, and again before the file is committed, when a user's storage rules apply again too.
 
 use std::collections::BTreeMap;
 
@@ -22,7 +22,9 @@ use bytes::Bytes;
 use futures::Stream;
 use serde_json::Value;
 use tokio::sync::OwnedSemaphorePermit;
+use yunbase_base::call::EndUser;
 use yunbase_base::system_store::Scope;
+use yunbase_rules::Action;
 
 use super::arrival::{Arrival, PieceReader};
 use super::form::Form;
@@ -33,7 +35,7 @@ use crate::error::{StorageError, StorageResult};
 use crate::file_service::FileService;
 use crate::files::NewFile;
 use crate::issuers::{self, IssuedTicket, Issuer};
-use crate::links::UploadTicket;
+use crate::links::{TicketCondition, UploadTicket};
 use crate::path::FilePath;
 use crate::record::FileRecord;
 
@@ -213,6 +215,27 @@ async fn check_issuer(
     issuers::check(&state.door, &scope.env, Issuer::Uploader(issuer)).await
 }
 
+/// Refuses an upload that the storage rules no longer allow. Its ticket may be hours old.
+async fn check_rules(
+    service: &FileService,
+    scope: &Scope,
+    user: &EndUser,
+    path: &FilePath,
+    is_new: bool,
+) -> StorageResult<()> {
+    let (action, record) = match is_new {
+        true => (Action::Create, None),
+        false => match service.files.stat(scope, path).await? {
+            Some(record) => (Action::Update, Some(record)),
+            // The condition of the ticket fails.
+            None => return Ok(()),
+        },
+    };
+    let rules = service.access.rules(scope).await?;
+    let judged = (service.access).judge(scope, &rules, user, action, path, record.as_ref());
+    judged.await
+}
+
 /// Refuses a body that announces more than is allowed.
 pub(super) fn check_length(headers: &HeaderMap, bytes_max: u64) -> StorageResult<()> {
     let length = text(headers, header::CONTENT_LENGTH.as_str());
@@ -245,6 +268,7 @@ where
 {
     let IssuedTicket { ticket, issuer } = issued;
     let files = &state.door.files;
+    let (target, is_new) = (path.clone(), ticket.condition == TicketCondition::Absent);
     let new = NewFile {
         path,
         content_type: known_type(said.content_type).or(known_type(ticket.content_type.as_deref())),
@@ -255,7 +279,13 @@ where
         md5: said.md5,
         bytes_max: ticket.bytes_max.min(files.limits().file_bytes_max),
     };
-    let confirm = Box::pin(check_issuer(state, scope, issuer.as_ref()));
+    let confirm = Box::pin(async {
+        check_issuer(state, scope, issuer.as_ref()).await?;
+        match issuer.as_ref().and_then(issuers::user_of) {
+            Some(user) => check_rules(&state.door, scope, &user, &target, is_new).await,
+            None => Ok(()),
+        }
+    });
     files
         .put_confirmed(scope, new, PieceReader::new(content), |_, _| {}, confirm)
         .await
