@@ -322,7 +322,7 @@ const LISTS = {
 };
 
 test('a refusal of a program of 0.4.0 names the declaration with which it works', async () => {
-  await cluster.deploy({ balance: { source: calling('paid', "{ resultCode, outTradeNo: 'no-1' }") }, member: { source: calling('page', '{ userInfo }') } });
+  await cluster.deploy({ balance: { source: calling('paid', "{ resultCode, outTradeNo: 'no-1' }") }, member: { source: calling('page', '{ userInfo }') }, list: { source: calling('page', '[1]') } });
   const parcel = { action: 'return', outTradeNo: 'no-1', returnCode: 'SF123' };
   assert.equal((await call('bySource', ann, parcel)).status, 403);
   await cluster.cli('policy', 'set', 'strict_callbacks=false', 'invoke.member=true');
@@ -394,6 +394,7 @@ test('at 0.6, the lists refuse every forged event', async () => {
   await cluster.cli('fn', 'config', 'page', '--set', 'OPENID_OPTIONAL=true');
   assert.deepEqual((await call('member', visitor)).body.userInfo, {});
   assert.deepEqual((await call('page', ann, { userInfo: 1 })).body.userInfo, { value: 1, appId: APPID, openId: 'o-ann' });
+  assert.match((await call('list', ann)).body, /pass an object as `data`/);
 });
 
 test('a list recognizes an HTTP function and an exchanged token, and closes an HTTP function', async () => {

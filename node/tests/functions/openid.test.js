@@ -476,7 +476,7 @@ test('at 0.6, a WeChat user whose event is no object has no OPENID', async () =>
   for (const value of ['Ann', [{}], null]) {
     for (const target of [reader, passing]) assert.deepEqual(await send(target, { userInfo: value }), { get: 1, owner: 1 });
     assert.match(String((await send(reader, value)).owner), /no OPENID in its event/);
-    await assert.rejects(send(passing, value), /no OPENID in its event/);
+    assert.match(String((await send(passing, value)).owner), /this call has no OPENID/);
   }
 });
 

@@ -22,6 +22,7 @@ use yunbase_base::clock::Clock;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::call::{FunctionCall, Source};
 use yunbase_base::functions::keys::{FunctionKeys, Grant, IssuedKey, Right};
+use yunbase_base::policy::Compatibility;
 use yunbase_functions::Invocation;
 
 use crate::access::Initiator;
@@ -121,8 +122,27 @@ impl Identities {
             source: self.first_source(call, user),
             openapi: self.permissions.of(&runnable.version.digest).await.to_vec(),
         };
-        let key = self.issue(&grant, call)?;
+        let text = match call.event.trim_ascii() {
+            b"" => b"{}",
+            text => text,
+        };
+        let wechat_user = user.filter(|user| user.login_type == LoginType::Wechat);
         let mut identity = variables(call, user, &known, &grant.source);
+        // The event cannot hold her ids. A function that has her OPENID would take an undefined id from this one for an optional filter.
+        if wechat_user.is_some()
+            && !text.starts_with(b"{")
+            && runnable.compatibility >= Compatibility::V0_6
+        {
+            if call.depth > 0 {
+                let message = format!(
+                    "`{}` would get no OPENID in its event, which is not an object; pass an object as `data`",
+                    call.function
+                );
+                return Err(Failure::new(ErrorCode::InvalidParam, message, Retry::Never));
+            }
+            (grant.right.user, grant.source) = (None, UNKNOWN_SOURCE.to_owned());
+        }
+        let key = self.issue(&grant, call)?;
         identity.insert("TENCENTCLOUD_SECRETID", key.id);
         identity.insert("TENCENTCLOUD_SECRETKEY", key.secret);
         if user.is_none() && is_privileged(call, &grant.source) {
@@ -132,11 +152,6 @@ impl Identities {
         UNKNOWN_SOURCE.clone_into(&mut grant.source);
         let key = self.issue(&grant, call)?;
         identity.insert(KEY_WITHOUT_CALLER, format!("{}.{}", key.id, key.secret));
-        let text = match call.event.trim_ascii() {
-            b"" => b"{}",
-            text => text,
-        };
-        let wechat_user = user.filter(|user| user.login_type == LoginType::Wechat);
         let info = match wechat_user.map(|user| with_identity(text, user, &known)) {
             Some(Identified::Extended(info)) => Some(info),
             Some(Identified::Wrapped(info)) => wraps_info.await?.then_some(info),

@@ -62,6 +62,9 @@ struct Payload<T> {
     /// The request id of the call, for traces.
     #[serde(rename = "c", skip_serializing_if = "Option::is_none")]
     call_id: Option<String>,
+    /// Makes the keys of two calls differ, although a client may give both the same request id.
+    #[serde(rename = "r", default)]
+    nonce: u32,
     /// The function that holds the key, for the `callers` of those that it calls.
     #[serde(rename = "f", skip_serializing_if = "Option::is_none")]
     function: Option<String>,
@@ -130,6 +133,7 @@ impl FunctionKeys {
     ) -> Option<IssuedKey> {
         let payload = Payload {
             content: grant,
+            nonce: rand::random(),
             function: function.map(str::to_owned),
             // A longer id could make the key too long.
             call_id: call_id

@@ -85,11 +85,7 @@ const guard = {
     if (openid) call.hasHiddenId = true;
     return event;
   },
-  nestedEvent(text) {
-    if (!currentCaller().call.hasHiddenId) return text;
-    // The called function would have her OPENID, and so take an undefined id from this one for an optional filter.
-    throw Object.assign(new Error(`cannot call another function; this call has ${LACKS.idInEvent}`), { code: 'INVALID_PARAM' });
-  },
+  nestedEvent: (text) => text,
   resultJson: (_, value) => JSON.stringify(value ?? null),
 };
 
