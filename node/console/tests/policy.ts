@@ -16,16 +16,23 @@ const SETTINGS = [
   ['user.file_bytes', 'bytes', '104857600'],
   ['user.calls_per_day', 'count', '20000'],
   ['env.stored_bytes', 'bytes', 'unlimited'],
+  ['compatibility', 'release', 'none'],
 ] as const;
 
 export function policy(preset: string, overrides: Record<string, string> = {}): Policy {
   const fixed = SETTINGS.map(([name, kind, production]) => {
     const open = kind === 'switch' || kind === 'rule' ? 'true' : 'unlimited';
-    const presetValue = preset === 'production' ? production : open;
+    const presetValue = preset === 'production' || kind === 'release' ? production : open;
     return { name, kind, value: overrides[name] ?? presetValue, presetValue, overridden: name in overrides };
   });
   const own = Object.entries(overrides)
-    .filter(([name]) => name.startsWith('invoke.'))
-    .map(([name, value]) => ({ name, kind: 'rule', value, presetValue: '', overridden: true }));
+    .filter(([name]) => /^(invoke|callers)\./.test(name))
+    .map(([name, value]) => ({
+      name,
+      kind: name.startsWith('invoke.') ? 'rule' : 'callers',
+      value,
+      presetValue: '',
+      overridden: true,
+    }));
   return { preset, settings: [...fixed, ...own] };
 }

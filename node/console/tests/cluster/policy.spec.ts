@@ -55,6 +55,13 @@ test('switches, rules and quotas are overridden and reset', async ({ page, allow
   await row('sign_up').getByRole('button', { name: 'Reset' }).click();
   await expect(row('sign_up').getByRole('switch')).toBeChecked();
 
+  const cutOff = page.getByText('Timers and triggers are on, but outside calls are off.');
+  await expect(cutOff).toHaveCount(0);
+  await row('outside_calls').getByRole('switch').click();
+  await expect(cutOff).toBeVisible();
+  await row('triggers').getByRole('switch').click();
+  await expect(cutOff).toHaveCount(0);
+
   await row('user.file_bytes').getByRole('button', { name: 'Edit' }).click();
   await dialog.getByRole('checkbox', { name: 'Unlimited' }).uncheck();
   await dialog.getByRole('textbox').fill('2');
@@ -87,6 +94,59 @@ test('switches, rules and quotas are overridden and reset', async ({ page, allow
   await expect(page.getByText('Removed: Rule of function report')).toBeVisible();
   await page.getByRole('button', { name: 'Undo' }).last().click();
   await expect(row('invoke.report')).toContainText('false');
+});
+
+test('compatibility is raised once a push handler has declared its callers', async ({ page, allowed }) => {
+  allowed.push(/400/);
+  const { call, env, stored } = await openEnvironment();
+  const files = [{ path: 'index.js', text: 'exports.main = async () => {}' }];
+  await call('Functions/DeploySource', { env, name: 'pushed', files, base: 0 });
+  const routes = [{ kind: '*', function: 'pushed' }];
+  await call('MessagePush/SetPushApp', { env, appid: 'wx0000000000000001', token: 'token', aesKey: 'A'.repeat(43), routes });
+  await signIn(page);
+  await page.goto(`${env}/policy`);
+  const row = (name: string) => page.getByRole('listitem').filter({ has: page.getByText(name, { exact: true }) });
+  const dialog = page.getByRole('dialog');
+  const finish = async (name: string) => {
+    await dialog.getByRole('button', { name }).click();
+    await expect(dialog).toHaveCount(0);
+  };
+
+  await row('compatibility=0.6').getByRole('button').click();
+  await expect(dialog.getByRole('alert')).toContainText('"pushed": {"callers": ["@wechat"]}');
+  await finish('Cancel');
+
+  await page.getByRole('button', { name: "Declare a function's callers" }).click();
+  await dialog.getByLabel('Function name').fill('pushed');
+  await dialog.getByRole('checkbox', { name: 'WeChat' }).check();
+  await dialog.getByLabel('Other functions').fill('@users');
+  await expect(dialog.getByRole('button', { name: 'Save' })).toHaveAttribute('aria-disabled', 'true');
+  await dialog.getByLabel('Other functions').fill('retry，audit');
+  await finish('Save');
+  expect(await stored('callers.pushed')).toBe('@wechat,audit,retry');
+
+  await row('compatibility=0.6').getByRole('button').click();
+  await expect(dialog.getByRole('row', { name: 'Share workers' }).getByRole('cell')).toHaveText(['Share workers', 'Off', 'On']);
+  expect(await stored('compatibility')).toBe('none');
+  await finish('Apply');
+  await expect(row('shared_workers')).toContainText('From compatibility 0.6');
+  await row('shared_workers').getByRole('switch').click();
+  await expect(row('shared_workers')).toContainText('Overridden Compatibility 0.6: On');
+
+  await page.goto(`${env}/functions/pushed/settings`);
+  await expect(page.getByText('Function retry')).toBeVisible();
+  await expect(page.getByText('No invoke rule applies')).toBeVisible();
+  await page.getByRole('link', { name: 'Change the callers' }).click();
+  await dialog.getByLabel('Users').selectOption('Users, with any event');
+  await expect(dialog.getByRole('note')).toContainText('forged payment notice');
+  await expectAccessible(page);
+  await finish('Save');
+  expect(await stored('callers.pushed')).toBe('@users:any-event,@wechat,audit,retry');
+
+  await row('compatibility=none').getByRole('button').click();
+  await finish('Apply');
+  await row('callers.pushed').getByRole('button', { name: 'Remove' }).click();
+  await expect(page.getByText('No function has a list.')).toBeVisible();
 });
 
 test('观察者只能查看环境策略', async ({ page }) => {

@@ -1,7 +1,13 @@
 import { policy } from '../policy.ts';
 import { makeHigh, type View } from './index.ts';
 
-const overrides = { sign_up: 'true', 'user.file_bytes': '2147483648', 'invoke.webhook': 'true' };
+const overrides = {
+  sign_up: 'true',
+  'user.file_bytes': '2147483648',
+  'invoke.webhook': 'true',
+  compatibility: '0.6',
+  'callers.paid': '@wechat,payFromBalance',
+};
 
 export const views: View[] = [
   {
@@ -10,6 +16,7 @@ export const views: View[] = [
     answers: { 'Policies/GetPolicy': () => policy('production', overrides) },
     prepare: makeHigh,
   },
+  { name: 'policy-callers', path: '{env}/policy?callers=paid' },
   {
     name: 'policy-preset',
     path: '{env}/policy',

@@ -8,10 +8,8 @@ import { Badge } from '@/ui/Badge';
 import { Button } from '@/ui/Button';
 import { FormDialog } from '@/ui/FormDialog';
 import { Note } from '@/ui/notes';
-import { Table } from '@/ui/Table';
+import { Changes } from './Changes';
 import styles from './policy.module.css';
-import { changesBetween, groupOf } from './settings';
-import { SettingValue, useSettingWords } from './words';
 
 /** The presets. Choosing one first shows what it would change. */
 export function Presets({ env, policy, refusal }: { env: string; policy: Policy; refusal: string | undefined }) {
@@ -60,13 +58,8 @@ interface PreviewProps {
 
 function Preview({ env, preset, before, after, onClose }: PreviewProps) {
   const { t } = useTranslation(['policy', 'enter']);
-  const words = useSettingWords();
   const change = usePolicyChange(env, { quiet: true });
   const name = t(`enter:preset.names.${preset}`);
-  const titleOf = (setting: string) => {
-    const { title } = words(setting);
-    return groupOf(setting) === 'user' ? t('preset.perUser', { title }) : title;
-  };
   const overrides = after.settings.filter(({ overridden }) => overridden).length;
   return (
     <FormDialog
@@ -77,17 +70,7 @@ function Preview({ env, preset, before, after, onClose }: PreviewProps) {
       onSubmit={() => change.mutateAsync({ preset }).then(() => notify(t('preset.done', { name })))}
     >
       <p>{t('preset.effect')}</p>
-      <Table
-        label={t('preset.changes')}
-        rows={changesBetween(before, after)}
-        rowKey={(row) => row.after.name}
-        empty={<p>{t('preset.noChanges')}</p>}
-        columns={[
-          { id: 'name', title: t('preset.setting'), render: (row) => titleOf(row.after.name) },
-          { id: 'before', title: t('preset.before'), render: (row) => <SettingValue {...row.before} /> },
-          { id: 'after', title: t('preset.after'), render: (row) => <SettingValue {...row.after} /> },
-        ]}
-      />
+      <Changes before={before} after={after} />
       {overrides > 0 && <Note>{t('preset.overrides', { count: overrides })}</Note>}
     </FormDialog>
   );

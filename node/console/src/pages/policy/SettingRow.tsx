@@ -8,21 +8,30 @@ import { notify, notifyError } from '@/app/notify';
 import { Badge } from '@/ui/Badge';
 import { IconButton } from '@/ui/Button';
 import { Switch } from '@/ui/fields';
+import { CallersForm } from './CallersForm';
 import styles from './policy.module.css';
 import { functionOf } from './settings';
 import { QuotaForm, RuleForm, UrlForm } from './ValueForms';
 import { SettingValue, useSettingWords } from './words';
 
-const FORMS: Partial<Record<string, typeof QuotaForm>> = { rule: RuleForm, url: UrlForm };
+const FORMS: Partial<Record<string, typeof QuotaForm>> = { rule: RuleForm, url: UrlForm, callers: CallersForm };
 
-/** One setting: its value, whether that overrides the preset, and the ways to change it. */
-export function SettingRow({ env, setting, refusal }: { env: string; setting: PolicySetting; refusal: string | undefined }) {
+interface SettingRowProps {
+  env: string;
+  setting: PolicySetting;
+  /** The `compatibility` that supplies its default, if the preset does not. */
+  release: string | undefined;
+  refusal: string | undefined;
+}
+
+/** One setting: its value, whether that overrides the default, and the ways to change it. */
+export function SettingRow({ env, setting, release, refusal }: SettingRowProps) {
   const { t } = useTranslation(['policy', 'common']);
   const { name, kind, value, presetValue, overridden } = setting;
   const { title, text } = useSettingWords()(name);
   const [isEditing, setEditing] = useState(false);
   const change = usePolicyChange(env);
-  const isOwnRule = functionOf(name) !== undefined;
+  const isOfFunction = functionOf(name) !== undefined;
   const shown = (change.isPending ? change.variables.set?.[0]?.value : undefined) ?? value;
   const Form = FORMS[kind] ?? QuotaForm;
 
@@ -30,7 +39,7 @@ export function SettingRow({ env, setting, refusal }: { env: string; setting: Po
   const unset = () => {
     const restore = () => updatePolicy(env, { set: [{ name, value }] }).then(() => queryClient.invalidateQueries(), notifyError);
     const undo = { label: t('common:undo'), onPress: () => void restore() };
-    const done = () => notify(t(isOwnRule ? 'removed' : 'wasReset', { title }), undo);
+    const done = () => notify(t(isOfFunction ? 'removed' : 'wasReset', { title }), undo);
     // `change` has reported the error.
     change.mutateAsync({ unset: [name] }).then(done, () => undefined);
   };
@@ -54,9 +63,10 @@ export function SettingRow({ env, setting, refusal }: { env: string; setting: Po
         ) : (
           <SettingValue kind={kind} value={value} />
         )}
-        {overridden && !isOwnRule && (
+        {release && !overridden && <p className={styles.hint}>{t('release.source', { release })}</p>}
+        {overridden && !isOfFunction && (
           <p className={styles.hint}>
-            <Badge tone="accent">{t('overridden')}</Badge> {t('presetValue')}
+            <Badge tone="accent">{t('overridden')}</Badge> {release ? t('release.value', { release }) : t('presetValue')}
             <SettingValue kind={kind} value={presetValue} />
           </p>
         )}
@@ -65,8 +75,8 @@ export function SettingRow({ env, setting, refusal }: { env: string; setting: Po
         {overridden && (
           <IconButton
             small
-            icon={isOwnRule ? Trash2 : RotateCcw}
-            label={t(isOwnRule ? 'remove' : 'reset', { title })}
+            icon={isOfFunction ? Trash2 : RotateCcw}
+            label={t(isOfFunction ? 'remove' : 'reset', { title })}
             whyNot={refusal}
             onPress={unset}
           />

@@ -8,10 +8,9 @@ import { useErrorText } from '@/ui/errorText';
 import { FormDialog } from '@/ui/FormDialog';
 import { Checkbox, Select, TextField } from '@/ui/fields';
 import styles from './policy.module.css';
-import { INVOKE_PREFIX, inLargestUnit, NO_URL, UNITS, UNLIMITED, type Unit } from './settings';
+import { FUNCTION_NAME, INVOKE_PREFIX, inLargestUnit, NO_URL, UNITS, UNLIMITED, type Unit } from './settings';
 import { useSettingWords } from './words';
 
-const FUNCTION_NAME = /^[\w-]{1,64}$/;
 const EXAMPLES = { everybody: 'true', nobody: 'false', accounts: "auth.loginType != 'ANONYMOUS'" } as const;
 
 const isInvalid = (error: unknown) => isError(error, 'invalid_argument');

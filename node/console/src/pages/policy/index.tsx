@@ -6,16 +6,23 @@ import type { Policy } from '@/api/types';
 import { useAccess } from '@/app/access';
 import { Page, Section } from '@/app/Page';
 import { usePlace } from '@/app/place';
+import { text, useUrlState } from '@/app/urlState';
 import { Button } from '@/ui/Button';
 import { CopyAs } from '@/ui/Copy';
 import { ErrorNote, Note } from '@/ui/notes';
 import { Skeleton } from '@/ui/Progress';
 import { OpenFunctions } from '../doctor/OpenFunctions';
+import { CallersForm } from './CallersForm';
+import { Compatibility } from './Compatibility';
+import { NO_CALLERS } from './callers';
 import { Presets } from './Presets';
 import styles from './policy.module.css';
 import { SettingRow } from './SettingRow';
-import { GROUPS, groupOf } from './settings';
+import { CALLERS_PREFIX, COMPATIBILITY, FUNCTION_NAME, GROUPS, type Group, groupOf, releaseBehind, settingOf } from './settings';
 import { RuleForm } from './ValueForms';
+
+/** `callers` is the function whose list is being edited. */
+const VIEW = { callers: text() };
 
 /** Who may sign in and call functions, and the quotas. */
 export default function PolicyPage() {
@@ -34,32 +41,55 @@ export default function PolicyPage() {
 function Content({ env, policy }: { env: string; policy: Policy }) {
   const { t } = useTranslation('policy');
   const refusal = useAccess().whyNot('rules.change');
-  const [isAdding, setAdding] = useState(false);
-  const add = (
-    <Button small icon={Plus} whyNot={refusal} onPress={() => setAdding(true)}>
-      {t('rule.add')}
-    </Button>
-  );
+  const [view, setView] = useUrlState(VIEW);
+  const [adding, setAdding] = useState<Group>();
+  const addTo = (group: Group) =>
+    (group === 'invoke' || group === 'callers') && (
+      <Button small icon={Plus} whyNot={refusal} onPress={() => setAdding(group)}>
+        {t(group === 'invoke' ? 'rule.add' : 'callers.add')}
+      </Button>
+    );
+  const names = policy.settings.map(({ name }) => name);
+  const linked = CALLERS_PREFIX + view.callers;
+  const isCutOff = settingOf(policy, 'triggers')?.value === 'true' && settingOf(policy, 'outside_calls')?.value === 'false';
   return (
     <>
       {refusal && <Note>{refusal}</Note>}
       <OpenFunctions env={env} />
       <Presets env={env} policy={policy} refusal={refusal} />
+      <Compatibility env={env} policy={policy} refusal={refusal} />
       {GROUPS.map((group) => {
-        const settings = policy.settings.filter(({ name }) => groupOf(name) === group);
-        if (!settings.length) return null;
+        const settings = policy.settings.filter(({ name }) => name !== COMPATIBILITY && groupOf(name) === group);
+        if (group === 'callers' ? !names.includes(COMPATIBILITY) : !settings.length) return null;
         return (
-          <Section key={group} title={t(`groups.${group}.title`)} actions={group === 'invoke' && add}>
+          <Section key={group} title={t(`groups.${group}.title`)} actions={addTo(group)}>
             <p className={styles.hint}>{t(`groups.${group}.text`)}</p>
+            {group === 'triggers' && isCutOff && <Note tone="warn">{t('cutOff')}</Note>}
             <ul className={styles.rows}>
+              {!settings.length && <li className={styles.hint}>{t('callers.empty')}</li>}
               {settings.map((setting) => (
-                <SettingRow key={setting.name} env={env} setting={setting} refusal={refusal} />
+                <SettingRow
+                  key={setting.name}
+                  env={env}
+                  setting={setting}
+                  release={releaseBehind(policy, setting.name)}
+                  refusal={refusal}
+                />
               ))}
             </ul>
           </Section>
         );
       })}
-      {isAdding && <RuleForm env={env} taken={policy.settings.map(({ name }) => name)} onClose={() => setAdding(false)} />}
+      {adding === 'invoke' && <RuleForm env={env} taken={names} onClose={() => setAdding(undefined)} />}
+      {adding === 'callers' && <CallersForm env={env} taken={names} onClose={() => setAdding(undefined)} />}
+      {FUNCTION_NAME.test(view.callers) && !refusal && (
+        <CallersForm
+          key={linked}
+          env={env}
+          setting={settingOf(policy, linked) ?? { name: linked, value: NO_CALLERS }}
+          onClose={() => setView({ callers: '' })}
+        />
+      )}
     </>
   );
 }

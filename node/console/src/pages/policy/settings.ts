@@ -2,8 +2,34 @@
 import type { Policy, PolicySetting } from '@/api/types';
 
 export const INVOKE_PREFIX = 'invoke.';
+export const CALLERS_PREFIX = 'callers.';
+export const FUNCTION_NAME = /^[\w-]{1,64}$/;
 export const UNLIMITED = 'unlimited';
 export const NO_URL = 'none';
+
+export const COMPATIBILITY = 'compatibility';
+export const NO_RELEASE = 'none';
+export const RELEASES = ['0.6', '0.5', NO_RELEASE] as const;
+export type Release = (typeof RELEASES)[number];
+
+export const settingOf = ({ settings }: Policy, name: string): PolicySetting | undefined =>
+  settings.find((setting) => setting.name === name);
+
+/** The API does not say where a default comes from. A test compares this list with the node's table. */
+export const RELEASE_DEFAULTS = [
+  'shared_workers',
+  'auto_indexes',
+  'prefix_redirects',
+  'strict_callbacks',
+  'hold_connections',
+  'env.result_bytes',
+];
+
+/** The policy's `compatibility`, if that supplies the default of this setting. */
+export function releaseBehind(policy: Policy, name: string): string | undefined {
+  const release = settingOf(policy, COMPATIBILITY)?.value;
+  return release !== NO_RELEASE && RELEASE_DEFAULTS.includes(name) ? release : undefined;
+}
 
 export const GROUPS = [
   'signIn',
@@ -13,10 +39,11 @@ export const GROUPS = [
   'workers',
   'triggers',
   'traces',
+  'callers',
   'invoke',
   'user',
   'env',
-  'compatibility',
+  'conversions',
   'other',
 ] as const;
 export type Group = (typeof GROUPS)[number];
@@ -30,19 +57,20 @@ export function groupOf(name: string): Group {
   if (name === 'shared_workers' || name === 'hold_connections') return 'workers';
   if (name === 'triggers' || name === 'outside_calls' || name === 'strict_callbacks') return 'triggers';
   if (name === 'traces' || name === 'trace_payloads') return 'traces';
-  if (name === 'prefix_redirects' || name === 'infer_csv_types') return 'compatibility';
+  if (name === 'prefix_redirects' || name === 'infer_csv_types') return 'conversions';
+  if (name.startsWith(CALLERS_PREFIX)) return 'callers';
   if (name.startsWith('invoke')) return 'invoke';
   if (name.startsWith('user.')) return 'user';
   return name.startsWith('env.') ? 'env' : 'other';
 }
 
-/** The function whose own rule this setting is. */
+/** The function whose own rule or list of callers this setting is. */
 export const functionOf = (name: string): string | undefined =>
-  name.startsWith(INVOKE_PREFIX) ? name.slice(INVOKE_PREFIX.length) : undefined;
+  name.startsWith(INVOKE_PREFIX) || name.startsWith(CALLERS_PREFIX) ? name.slice(name.indexOf('.') + 1) : undefined;
 
 /** The setting that decides who may call a function. `hasTriggers`: it has a timer or a change trigger. */
-export function invokeRule({ settings }: Policy, name: string, hasTriggers: boolean): PolicySetting | undefined {
-  const find = (wanted: string) => settings.find((setting) => setting.name === wanted);
+export function invokeRule(policy: Policy, name: string, hasTriggers: boolean): PolicySetting | undefined {
+  const find = (wanted: string) => settingOf(policy, wanted);
   const triggered = find('invoke_triggered');
   return find(INVOKE_PREFIX + name) ?? (hasTriggers && triggered?.value !== 'true' ? triggered : find('invoke_default'));
 }

@@ -4,7 +4,8 @@ import { usePolicy } from '@/api/policy';
 import type { FunctionInfo } from '@/api/types';
 import { Link } from '@/app/Link';
 import { Section } from '@/app/Page';
-import { invokeRule } from '@/pages/policy/settings';
+import { readCallers } from '@/pages/policy/callers';
+import { CALLERS_PREFIX, invokeRule, settingOf } from '@/pages/policy/settings';
 import { useSettingWords } from '@/pages/policy/words';
 import { Facts } from '@/ui/Facts';
 import { ErrorNote } from '@/ui/notes';
@@ -20,11 +21,14 @@ export function InvokeRule({ env, info }: { env: string; info: FunctionInfo }) {
   const { timers = [], changes = [], httpPaths = [] } = info.version?.config ?? {};
   const isClosed = Boolean(useCall('Workers/ListSharing', { env, name: info.name }, { staleMs: 0 }).data?.functions[0]?.closedAs);
   const rule = data && invokeRule(data, info.name, isClosed || timers.length + changes.length > 0);
+  const list = data && settingOf(data, CALLERS_PREFIX + info.name);
+  const lacksUsers = list !== undefined && readCallers(list.value).users === 'none';
   return (
     <Section title={t('function.title')} actions={<Link to={['policy']}>{t('function.change')}</Link>}>
       {error && <ErrorNote error={error} onRetry={refetch} />}
       {!data && !error && <Skeleton lines={2} />}
-      {rule && (
+      {lacksUsers && <p>{t('function.lacksUsers')}</p>}
+      {rule && !lacksUsers && (
         <Facts
           facts={[
             { label: t('rule.label'), value: <Text code>{rule.value}</Text> },

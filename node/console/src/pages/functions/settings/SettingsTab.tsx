@@ -16,6 +16,7 @@ import { Text } from '@/ui/Text';
 import { keepDraft } from '../code/drafts';
 import { limitsPart } from '../config/parts';
 import { useConfig } from '../config/useConfig';
+import { Callers } from './Callers';
 import { InvokeRule } from './InvokeRule';
 import { LimitsForm } from './LimitsForm';
 import { Sharing } from './Sharing';
@@ -75,6 +76,7 @@ export function SettingsTab({ env, info, versions }: SettingsTabProps) {
         )}
       </Section>
       <Sharing env={env} name={info.name} />
+      <Callers env={env} name={info.name} />
       <InvokeRule env={env} info={info} />
       <Variables env={env} info={info} refusal={refusal} />
       <Section title={t('settings.end')}>
