@@ -11,6 +11,7 @@ const { setTimeout: sleep } = require('node:timers/promises');
 const HOST = '127.0.0.2';
 // With fewer processes than users, a call is always waiting for one that becomes free.
 require('../js/own-cluster')({ portOffset: 1270, count: 1, env: { YUNBASE_FUNCTIONS_ALLOWED_NETWORKS: `${HOST}/32`, YUNBASE_FUNCTIONS_WORKERS_MAX: '5' } });
+const { NEWEST } = require('../lib/compatibility');
 const { until } = require('../lib/wait');
 const harness = require('./harness');
 const { newWechatUser } = require('./callers');
@@ -22,6 +23,7 @@ const [FIRST, LAST = FIRST] = (process.env.YUNBASE_SEEDS ?? `1-${process.env.YUN
 const SEEDS = Array.from({ length: LAST - FIRST + 1 }, (_, at) => FIRST + at);
 const [USERS, AT_ONCE] = [8, 4];
 const users = [];
+const NEEDED_TIMER = 'async ({ run }) => void setTimeout(() => readings.add({ data: { run } }), 250)';
 
 function serve(request, response) {
   const [, kind, ms] = request.url.split('/');
@@ -40,7 +42,7 @@ test.before(async () => {
     redis: { host: HOST, port: await listen(redis(), HOST) },
   };
   const generated = (config) => ({
-    preamble: `${PREAMBLE}\nconst programs = {\n${SEEDS.map((seed) => `${seed}: ${program(seed)}`).join(',\n')}\n};`,
+    preamble: `${PREAMBLE}\nconst programs = {\ntimer: ${NEEDED_TIMER},\n${SEEDS.map((seed) => `${seed}: ${program(seed)}`).join(',\n')}\n};`,
     main: '(event, context, callback) => programs[event.seed](event, callback)',
     packages: ['bluebird', 'mysql2', 'q', 'request', 'request-promise'],
     files: { 'servers.json': JSON.stringify(servers) },
@@ -78,6 +80,12 @@ test.before(async () => {
   while (users.length < USERS) users.push(await newWechatUser());
 });
 
+/** Until a timer of a version has sent a request, its timers give way to a call that has waited long, as on a slow machine. */
+async function showThatTimersAreNeeded(name) {
+  await harness.call(name, { seed: 'timer', run: name });
+  await until(async () => (await harness.db().collection('readings').where({ run: name }).remove()).deleted, { description: `the timer of ${name} has run` });
+}
+
 /** Returns what the calls of one program have read wrongly. */
 async function mistakesOf(seed, functions) {
   const run = `${seed} ${functions}`;
@@ -114,14 +122,18 @@ test('the callback of a native module belongs to its call, and so does the work 
   for (const { caller, seen } of stored) assert.deepEqual(seen, [caller, caller]);
 });
 
-test.describe('generated functions', { concurrency: true }, () => {
-  for (const [where, functions] of [['a shared worker', ['shared', 'neighbour']], ['its own processes', ['alone']]]) {
-    test(`a function in ${where} never runs as another user`, async () => {
-      for (const seed of SEEDS) {
-        const mistakes = await mistakesOf(seed, functions);
-        assert.deepEqual(mistakes, [], `seed ${seed}: ${JSON.stringify(mistakes.slice(0, 3))}\n${program(seed)}`);
-      }
-      assert.deepEqual(harness.rows('fn', 'list').filter((row) => !row.shared).map((row) => row.function), ['alone', 'native']);
-    });
-  }
-});
+for (const compatibility of ['none', NEWEST]) {
+  test.describe(`generated functions at compatibility ${compatibility}`, { concurrency: true }, () => {
+    test.before(() => void harness.cli('policy', 'set', `compatibility=${compatibility}`));
+    for (const [where, functions] of [['a shared worker', ['shared', 'neighbour']], ['its own processes', ['alone']]]) {
+      test(`a function in ${where} never runs as another user`, async () => {
+        for (const name of functions) await showThatTimersAreNeeded(name);
+        for (const seed of SEEDS) {
+          const mistakes = await mistakesOf(seed, functions);
+          assert.deepEqual(mistakes, [], `seed ${seed}: ${JSON.stringify(mistakes.slice(0, 3))}\n${program(seed)}`);
+        }
+        assert.deepEqual(harness.rows('fn', 'list').filter((row) => !row.shared).map((row) => row.function), ['alone', 'native']);
+      });
+    }
+  });
+}

@@ -39,7 +39,9 @@ const polling = async ({ name, step }) => {
   }, 20);
 };
 
-const busy = async () => {
+const busy = async (event, context) => {
+  // Only `hold_connections` sets this, and then a kept socket needs the declaration.
+  context.callbackWaitsForEmptyEventLoop &&= false;
   globalThis.server ??= require('net').createServer().listen(0);
   globalThis.socket ??= require('net').connect(globalThis.server.address().port);
   globalThis.interval ??= setInterval(() => globalThis.socket.write('ping'), 50);
@@ -197,7 +199,12 @@ for (const version of OLD_SDKS) {
       const answer = await call(version, { name: collectionName, other: names.who }, user);
       assert.deepEqual(answer, { openids: Array(5).fill(user.openid), appid: user.appid, deleted: 0, refused: -604101 });
     }
-    assert.equal(await call(version, { other: names.claimed, claims: true }, await newUser()), 'own', 'an event that the function wrote is passed on');
+    const claim = async () => call(version, { other: names.claimed, claims: true }, await newUser());
+    if (process.env.YUNBASE_TEST_SHARED) {
+      assert.equal(await claim(), 'none', 'at the newest compatibility, only a listed caller may name a user');
+      cli('policy', 'set', `callers.${names.claimed}=@users,${names[version]}`);
+    }
+    await eventually(1, async () => assert.equal(await claim(), 'own', 'an event that the function wrote is passed on'));
   });
 }
 
