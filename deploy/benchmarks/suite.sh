@@ -18,7 +18,7 @@ dev=$work/yunbase
 # One JSON object per line: the runs of load generators, and notes.
 results=$work/results
 
-# Starts a new cluster and sets `pids`: start_yunbase <nodes>
+# Starts a new cluster with the newest `compatibility`, and sets `pids`: start_yunbase <nodes> [name=value of the policy ...]
 start_yunbase() {
   stop_yunbase
   rm -rf "$dev"
@@ -28,16 +28,11 @@ start_yunbase() {
     return "$status"
   }
   read -ra pids <<<"$(dev_pids "$dev")"
+  use_policy "${@:2}"
 }
 
-# Sets the policy that `yunbase setup` gives an app: use_production [shared_workers (true)]
-use_production() {
-  local settings=("shared_workers=${1:-true}" trace_payloads=false)
-  # Release 0.4.0 lacks this setting.
-  [[ $("$yunbase" policy show --target "$dev") != *auto_indexes* ]] || settings+=(auto_indexes=true)
-  "$yunbase" policy preset production --target "$dev" >/dev/null
-  "$yunbase" policy set "${settings[@]}" --target "$dev" >/dev/null
-}
+# Applies policy.js to the environment of YUNBASE_ENV, or else the first, and sets `policy` to its settings: use_policy [name=value ...]
+use_policy() { policy=$(node "$benchmarks/policy.js" "$yunbase" "$dev" "$@"); }
 
 # Starts a new cluster with the settings that `yunbase setup` gives a machine of 2 GiB, and notes them for the caption.
 # A larger cache is added to the memory budget: start_small_servers <nodes> [database cache in MiB] [shared_workers (true)]
@@ -48,9 +43,8 @@ start_small_servers() {
     local -x YUNBASE_BLOCK_CACHE_MIB=$2
     caches="a database cache of $2 MiB"
   fi
-  start_yunbase "$1"
-  use_production "$shared"
-  note settings "\"a memory budget of $YUNBASE_TOTAL_MEMORY_MIB MiB, $caches, the \`production\` policy and \`shared_workers=$shared\`\""
+  start_yunbase "$1" preset=production "shared_workers=$shared"
+  note settings "\"a memory budget of $YUNBASE_TOTAL_MEMORY_MIB MiB, $caches, the \`production\` policy and \`$policy\`\""
 }
 
 stop_yunbase() { "$yunbase" dev stop --dir "$dev" >/dev/null 2>&1 || true; }

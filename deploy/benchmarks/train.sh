@@ -11,15 +11,13 @@ common=(--dev "$dev" --file "$work/orders.bson" --yunbase "$yunbase" --rounds 1 
 
 for shared in true false; do
   say "functions with shared_workers=$shared"
-  start_yunbase 3
-  use_production "$shared"
+  start_yunbase 3 preset=production "shared_workers=$shared"
   "$yunbase" deploy "$benchmarks/shop/functions" --target "$dev"
   node "$benchmarks/load/apps.js" "${common[@]}" --rounds 2
 done
 
 say "documents and files"
-start_yunbase 3
-use_production
+start_yunbase 3 preset=production
 node "$benchmarks/load/orders.js" "${common[@]}" --orders 50000
 "$yunbase" policy preset open --target "$dev"
 for workload in insert read query ycsb-a txn watch small-files invoke; do
@@ -31,5 +29,5 @@ export YUNBASE_BACKUP_REPO=$work/backups YUNBASE_BACKUP_PASSWORD=training
 "$yunbase" backup restore --target "$dev" --env demo --as copy --yes
 
 say "queries"
-start_yunbase 1
+start_yunbase 1 auto_indexes=false
 node "$benchmarks/query-benchmark/train.js" "$yunbase" "$dev" "$work/dump"

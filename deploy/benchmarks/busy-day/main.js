@@ -7,6 +7,7 @@ const { parseOptions } = require('../load/compare');
 const { awaitIdle } = require('../load/cpu');
 const { ORDERS_PER_USER, PAGE, USERS, id, loadMongoDb, loadYunbase, random, writeOrders } = require('../load/shop');
 const { signInUsers } = require('../load/users');
+const { applyPolicy } = require('../policy');
 const { byRank, offer } = require('./arrivals');
 const { watchPeak } = require('./peak');
 const { Phones } = require('./phones');
@@ -181,18 +182,12 @@ async function prepare(cluster) {
   writeOrders(orders, users);
   if (!isPrepared) {
     console.error('loading the orders');
-    cluster.cli(['policy', 'preset', 'production']);
     await loadYunbase(api, options.yunbase, orders);
     for (const collection of ['payments', 'items', 'visits']) await cluster.api().execute({ createCollection: { collection } });
     console.error('deploying the functions');
     writeProject(project, functions);
     cluster.cli(['deploy', project]);
     fs.writeFileSync(marker, '');
-  }
-  // As after `yunbase setup`. Earlier releases lack these settings.
-  const known = cluster.cli(['policy', 'show']);
-  for (const [name, value] of Object.entries({ auto_indexes: true, trace_payloads: false })) {
-    if (known.includes(name)) cluster.cli(['policy', 'set', `${name}=${value}`]);
   }
   if (options.uri) await loadMongoDb(options, orders);
 }
@@ -207,8 +202,7 @@ async function main() {
 
   for (const [at, mode] of options.modes.split(',').entries()) {
     if (at > 0) await cluster.start().then(() => cluster.pids);
-    // A release that lacks the setting can still be measured without it.
-    if (mode === 'shared' || cluster.cli(['policy', 'show']).includes('shared_workers')) cluster.cli(['policy', 'set', `shared_workers=${mode === 'shared'}`]);
+    await applyPolicy((...words) => cluster.cli(words), { preset: 'production', shared_workers: mode === 'shared' });
     await cluster.stop();
     const sides = at === 0 && options.uri ? [cluster, new Peer(options, withSecret)] : [cluster];
     for (const row of ROWS.filter(({ row }) => only.includes(row))) {

@@ -6,6 +6,7 @@ const { createHash } = require('node:crypto');
 const fs = require('node:fs');
 const { setTimeout: sleep } = require('node:timers/promises');
 const { promisify } = require('node:util');
+const { applyPolicy } = require('../policy');
 const { BSON } = require('../query-benchmark/driver');
 const { Shop } = require('../years/shop');
 
@@ -122,10 +123,8 @@ class OpenShop extends Shop {
   /** @param {import('./customers').WeChat} wechat */
   async configure({ url, pay: { credentials } }) {
     const file = this.#file;
-    // As `yunbase setup` does.
-    await this.cli('policy', 'preset', 'production');
+    await applyPolicy((...words) => this.cli(...words), { preset: 'production', 'callers.paid': '@wechat' });
     this.hasAutomaticIndexes = (await this.cli('policy', 'show')).includes('auto_indexes');
-    await this.cli('policy', 'set', 'shared_workers=true', 'trace_payloads=false', ...(this.hasAutomaticIndexes ? ['auto_indexes=true'] : []));
     await this.#useWeChat(url);
     await this.cli('auth', 'wechat', 'pay', 'set', credentials.mchId, '--certificate-serial', credentials.certificateSerial, '--public-key-id', credentials.publicKeyId,
       ...file('private-key', credentials.privateKey), ...file('api-v3-key', credentials.apiV3Key), ...file('public-key', credentials.publicKey));

@@ -1,4 +1,4 @@
-// A shop on three hosts with the policy of `yunbase setup`, a stand-in for WeChat and a receiver of alerts.
+// A shop on three hosts with the policy of a new project, a stand-in for WeChat and a receiver of alerts.
 'use strict';
 
 const assert = require('node:assert/strict');
@@ -11,6 +11,7 @@ const { pipeline } = require('node:stream');
 const { json } = require('node:stream/consumers');
 const { retry } = require('../../../node/tests/lib/wait');
 const { startStandIn } = require('../../../node/tests/wechat/stand-in');
+const { applyPolicy } = require('../policy');
 const { Host, compileShim } = require('./host');
 const { BRIDGE } = require('./network');
 
@@ -97,7 +98,7 @@ class Shop {
 
   async #deploy() {
     const [[first], folder] = [this.hosts, `${this.folder}/functions`];
-    await first.cli('policy', 'set', 'shared_workers=true', 'trace_payloads=false');
+    await applyPolicy((...words) => first.cli(...words));
     await Promise.all(['items', 'plain', 'keyed'].map(async (collection) => {
       await first.cli('db', 'collection', 'create', collection);
       await first.cli('rules', 'set', collection, 'readonly');

@@ -7,12 +7,12 @@ const { setTimeout: sleep } = require('node:timers/promises');
 const TICK_US = 10_000;
 const IDLE_WAIT_SECONDS_MAX = 120;
 
-/** @returns {{pid: number, parent: number, ticks: number}[]} The ticks include those of children that have exited. */
+/** @returns {{pid: number, parent: number, ticks: number, ownTicks: number}[]} `ticks` includes those of children that have exited. */
 function processes() {
   return fs.readdirSync('/proc').map(Number).filter(Boolean).flatMap((pid) => {
     try {
       const fields = fs.readFileSync(`/proc/${pid}/stat`, 'utf8').replace(/.*\) /, '').split(' ').map(Number);
-      return [{ pid, parent: fields[1], ticks: fields.slice(11, 15).reduce((sum, ticks) => sum + ticks) }];
+      return [{ pid, parent: fields[1], ticks: fields.slice(11, 15).reduce((sum, ticks) => sum + ticks), ownTicks: fields[11] + fields[12] }];
     } catch {
       // The process has exited since the listing.
       return [];
@@ -34,6 +34,12 @@ function treeOf(pids) {
 
 /** @param {(number | string)[]} pids Their descendants are included. */
 const cpuUs = (pids) => TICK_US * treeOf(pids).reduce((sum, { ticks }) => sum + ticks, 0);
+
+/** @param {number} pid */
+function descendantsCpuUs(pid) {
+  const tree = treeOf([pid]);
+  return TICK_US * tree.reduce((sum, { ticks }) => sum + ticks, -tree[0].ownTicks);
+}
 
 /**
  * The proportional set size of some processes and their descendants, which counts a shared page once.
@@ -63,4 +69,4 @@ async function awaitIdle(pids, secondsMax = IDLE_WAIT_SECONDS_MAX) {
   console.error(`warning: the databases are still busy after ${secondsMax} s`);
 }
 
-module.exports = { awaitIdle, cpuUs, memoryMib, treeOf };
+module.exports = { awaitIdle, cpuUs, descendantsCpuUs, memoryMib, treeOf };

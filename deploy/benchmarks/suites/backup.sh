@@ -39,6 +39,7 @@ printf '| Command | Seconds | Peak memory of the command, MiB | Backup, MiB |\n|
 start_yunbase 3
 for part in tenth all; do
   quietly "$yunbase" env create "$part"
+  YUNBASE_ENV=$part use_policy
   quietly "$yunbase" db import orders "$work/$part.jsonl" --env "$part"
   quietly "$yunbase" db index create orders user --wait --env "$part" --timeout 600
   count=$(wc -l <"$work/$part.jsonl")

@@ -28,7 +28,7 @@ status=0
 if [[ ${BENCH_HOSTILE:-} ]]; then
   say "misbehaving functions"
   # The limit holds between processes: functions in a shared worker delay each other.
-  start_yunbase 3
+  start_yunbase 3 shared_workers=false
   YUNBASE_DEV_JSON=$dev/dev.json YUNBASE_FUNCTIONS_DIR=$packages node "$root/node/tests/functions/neighbour.bench.js" "$seconds" \
     >"$work/hostile" || status=$?
   note hostile "$(node -p 'JSON.stringify(fs.readFileSync(0, "utf8").trim())' <"$work/hostile")"

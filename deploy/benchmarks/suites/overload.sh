@@ -27,6 +27,7 @@ flood() {
 for nodes in 1 3; do
   start_yunbase "$nodes"
   "$yunbase" env create busy --target "$dev" >/dev/null
+  YUNBASE_ENV=busy use_policy
   printf '| Flood, %d node(s) | Its rate, /s | p99 alone, µs | p99 beside it, µs | Ratio |
 |---|--:|--:|--:|--:|
 ' "$nodes"

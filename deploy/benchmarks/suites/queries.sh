@@ -22,7 +22,8 @@ for orders in ${BENCH_ORDERS:-100000 1000000}; do
   "$mongo/mongod" --bind_ip 127.0.0.1 --port "$mongo_port" --dbpath "$work/mongo" --nounixsocket \
     --wiredTigerCacheSizeGB "$(node -p "$cache_mib / 1024")" >/dev/null &
   mongod=$!
-  YUNBASE_BLOCK_CACHE_MIB=$cache_mib start_yunbase 1 || exit 1
+  # Both databases must have the same indexes.
+  YUNBASE_BLOCK_CACHE_MIB=$cache_mib start_yunbase 1 auto_indexes=false || exit 1
   printf '\n%d orders, caches of %d MiB:\n\n' "$orders" "$cache_mib"
   NODE_PATH=$packages/node_modules node "$benchmarks/query-benchmark/main.js" --orders "$orders" --only "${BENCH_ONLY:-}" \
     --work "$work" --dev "$dev" --yunbase "$yunbase" \

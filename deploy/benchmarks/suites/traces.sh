@@ -7,9 +7,8 @@ source "$(dirname "$0")/../suite.sh"
 ensure_functions_runtime
 NODE_PATH=$(npm_packages "$root/deploy/benchmarks/query-benchmark")/node_modules
 export NODE_PATH
-start_yunbase 3
+start_yunbase 3 preset=production shared_workers=false
 "$yunbase" deploy "$benchmarks/shop/functions" --target "$dev" >/dev/null
-use_production false
 node "$benchmarks/load/apps.js" --seconds "$seconds" --warmup-seconds "${BENCH_WARMUP_SECONDS:-5}" --rounds "$rounds" \
   --dev "$dev" --file "$work/orders.bson" --yunbase "$yunbase" --peer untraced >>"$results"
 finish
