@@ -1593,6 +1593,10 @@ export interface FunctionSharing {
   detail: string;
   /** The role for which `invoke_triggered` applies to it: `pay_callback`, `push_handler` or `code_sender`. Otherwise empty. */
   closedAs: string;
+  /** Its policy setting `callers.NAME`; empty if it has declared no callers. */
+  callers: string;
+  /** Whether a payment notice or a pushed message has reached it in the last 90 days, directly or through other functions. */
+  getsNotices: boolean;
 }
 
 export interface FunctionSourceRequest {
@@ -2539,7 +2543,7 @@ export interface PendingFiles {
 
 export interface Policy {
   preset: string;
-  /** All fixed settings, followed by the `invoke.FUNCTION` rules. */
+  /** All fixed settings, followed by the `callers.FUNCTION` lists and the `invoke.FUNCTION` rules. */
   settings: PolicySetting[];
 }
 
@@ -2552,12 +2556,13 @@ export interface PolicySetting {
   name: string;
   /**
    * `switch` (`true` or `false`), `rule` (an expression of the rule language), `bytes` or `count` (a number, or
-   * `unlimited`), or `url` (a URL without a path, or `none`).
+   * `unlimited`), `url` (a URL without a path, or `none`), `release` (a value of `compatibility`), or `callers` (entries
+   * separated by commas).
    */
   kind: string;
   /** The value in effect. */
   value: string;
-  /** The value under the preset; empty for the rule of a single function. */
+  /** The value without an override; empty for a setting of a single function. */
   presetValue: string;
   overridden: boolean;
 }
@@ -3690,7 +3695,7 @@ export interface Span {
   /**
    * If a fix is known: `create_collection`, `change_rules`, `change_file_rules`, `change_invoke_rule`, `add_index`,
    * `deploy_function`, `name_environment`, `raise_quota`, `change_request`, `allow_host`, `allow_network`, `change_mail_port`,
-   * `keep_closed` or `keep_blocked`.
+   * `declare_caller`, `declare_openid_optional`, `keep_closed` or `keep_blocked`.
    */
   fix: string;
   /** The collection, function or host that the fix applies to. For a join, it can differ from `target`. */

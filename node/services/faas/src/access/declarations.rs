@@ -3,7 +3,7 @@
 use futures::future::BoxFuture;
 use yunbase_base::admission::Declarations;
 use yunbase_base::call::Failure;
-use yunbase_base::policy::callers::{USERS, WECHAT, declaration};
+use yunbase_base::policy::callers::declaration;
 use yunbase_base::policy::{Compatibility, Policy};
 use yunbase_base::system_store::Scope;
 
@@ -51,15 +51,15 @@ impl DeployedFunctions {
         if lines.is_empty() {
             return Ok(());
         }
-        let more = match lines.len().saturating_sub(LINES_MAX) {
-            0 => String::new(),
-            count => format!("\n  and {count} more"),
-        };
-        lines.truncate(LINES_MAX);
-        Err(refused(format!(
-            "compatibility {} needs the callers of each function that gets WeChat's events; put these into `functions` of yunbase.json, and deploy:\n  {}{more}\nbeside \"{WECHAT}\" or a callback, add \"{USERS}\" if pages call the function, and each function of yours that writes its event; `yunbase migrate` offers such lists",
+        if lines.len() > LINES_MAX {
+            lines.splice(LINES_MAX.., ["…".to_owned()]);
+        }
+        let (value, lines) = (
             after.compatibility().as_str(),
-            lines.join(",\n  "),
+            format!("\n  {}\n", lines.join(",\n  ")),
+        );
+        Err(refused(format!(
+            "compatibility {value} needs the callers of each function that gets WeChat's events; put these into `functions` of yunbase.json, and deploy:{lines}also list `@users` if pages call the function, and each function of yours that writes its event; `yunbase migrate` offers such lists"
         )))
     }
 }

@@ -1,1 +1,0 @@
-export{t as default}from"./HostNotes-B6ZR8O_q.js";
