@@ -185,6 +185,10 @@ impl Core {
             let pause = retry::pause(attempt, self.endpoints.len(), &mut rand::rng());
             if !pause.is_zero() {
                 tokio::time::sleep(pause).await;
+                if Instant::now() >= deadline {
+                    // The caller is about to time out, and another attempt would make the outcome unknown.
+                    std::future::pending::<()>().await;
+                }
             }
             let endpoint = self.choose(class, leader);
             let request = Request {
