@@ -3,37 +3,33 @@
 use std::time::Duration;
 
 use bson::doc;
+use tokio::task::unconstrained;
 use yunbase_client::testing::fake::{Fake, Fault};
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test]
 async fn concurrent_callers_share_frames() {
     let fake = Fake::start(1).await;
     let client = fake.builder().connect().await.unwrap();
     client.create_collection("c").await.unwrap();
     let before = fake.frames().len();
-    let callers: Vec<_> = (0..32)
-        .map(|caller| {
-            let collection = client.collection("c");
-            tokio::spawn(async move {
-                for n in 0..50 {
-                    collection
-                        .insert_one(&doc! {"_id": format!("{caller}-{n}")})
-                        .await
-                        .unwrap();
-                }
-            })
-        })
+    let collection = client.collection("c");
+    let documents: Vec<_> = (0..32).map(|n| doc! {"_id": n}).collect();
+    let mut callers: Vec<_> = documents
+        .iter()
+        .map(|document| Box::pin(unconstrained(collection.insert_one(document))))
         .collect();
-    for caller in callers {
-        caller.await.unwrap();
+    // The transport runs on this thread, so it finds all requests queued.
+    for caller in &mut callers {
+        assert!(futures::poll!(caller).is_pending());
     }
-    let frames = fake.frames().len() - before;
-    assert!(frames < 1600 / 4, "1600 requests took {frames} frames");
-    assert_eq!(fake.store().documents("c").len(), 1600);
+    futures::future::try_join_all(callers).await.unwrap();
+    assert_eq!(fake.frames()[before..], [32]);
+    assert_eq!(fake.store().documents("c").len(), 32);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn the_window_holds_while_one_answer_is_late() {
+    crate::clock::start();
     let fake = Fake::start(1).await;
     let client = fake.builder().connect().await.unwrap();
     client.create_collection("c").await.unwrap();

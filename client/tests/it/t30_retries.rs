@@ -1,8 +1,10 @@
 //! Lost answers, refusals to try again, expired sessions: each change takes effect once.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use bson::doc;
+use tokio::sync::Notify;
+use tokio::time::Instant;
 use yunbase_client::proto::Retry;
 use yunbase_client::testing::fake::{Fake, Fault, Seen};
 use yunbase_client::{Client, ErrorKind};
@@ -10,7 +12,7 @@ use yunbase_client::{Client, ErrorKind};
 async fn client(fake: &Fake) -> Client {
     let client = fake
         .builder()
-        .deadline(Duration::from_secs(5))
+        .deadline(Duration::from_secs(60))
         .connect()
         .await
         .unwrap();
@@ -66,8 +68,9 @@ async fn unavailable_moves_on_and_a_hint_is_followed() {
     assert_eq!(endpoints, [0, 2, 2]);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn the_deadline_is_kept_and_the_outcome_of_a_silent_write_is_unknown() {
+    crate::clock::start();
     let fake = Fake::start(1).await;
     let client = client(&fake)
         .await
@@ -84,7 +87,7 @@ async fn the_deadline_is_kept_and_the_outcome_of_a_silent_write_is_unknown() {
         (ErrorKind::DeadlineExceeded, true)
     );
     assert!(
-        (180..1000).contains(&begun.elapsed().as_millis()),
+        (200..=201).contains(&begun.elapsed().as_millis()),
         "{:?}",
         begun.elapsed()
     );
@@ -104,8 +107,9 @@ async fn the_deadline_is_kept_and_the_outcome_of_a_silent_write_is_unknown() {
     );
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_cluster_that_does_nothing_is_unavailable_with_a_known_outcome_and_few_attempts() {
+    crate::clock::start();
     let fake = Fake::start(1).await;
     let client = client(&fake)
         .await
@@ -129,8 +133,37 @@ async fn a_cluster_that_does_nothing_is_unavailable_with_a_known_outcome_and_few
     assert!((3..25).contains(&attempts), "{attempts} attempts in 600 ms");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
+async fn a_pause_that_ends_after_the_deadline_leaves_the_outcome_known() {
+    crate::clock::start();
+    let fake = Fake::start(1).await;
+    static REFUSED: Notify = Notify::const_new();
+    let builder = fake.builder().retry_if(|_, _| {
+        REFUSED.notify_one();
+        true
+    });
+    let client = builder.connect().await.unwrap();
+    fake.fault_always(
+        0,
+        Fault::Unavailable {
+            hint: String::new(),
+        },
+    );
+    let stall = async {
+        REFUSED.notified().await;
+        tokio::time::advance(Duration::from_secs(3600)).await;
+    };
+    let (created, ()) = tokio::join!(client.create_collection("c"), stall);
+    let error = created.unwrap_err();
+    assert_eq!(
+        (error.kind(), error.is_unknown()),
+        (ErrorKind::Unavailable, false)
+    );
+}
+
+#[tokio::test(start_paused = true)]
 async fn ambiguity_is_remembered_across_later_attempts() {
+    crate::clock::start();
     let fake = Fake::start(1).await;
     let client = client(&fake)
         .await

@@ -1,9 +1,10 @@
 //! Endpoints that die, hang and come back.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use bson::{Document, doc};
 use tokio::net::TcpListener;
+use tokio::time::Instant;
 use yunbase_client::testing::fake::Fake;
 use yunbase_client::{Client, ErrorKind, Options};
 
@@ -29,8 +30,9 @@ async fn a_dead_endpoint_is_left_and_found_again() {
     assert_eq!(fake.store().documents("c").len(), 2);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn connecting_skips_dead_endpoints_and_names_the_trouble_when_all_are_dead() {
+    crate::clock::start();
     let fake = Fake::start(2).await;
     fake.stop(0);
     fake.builder().connect().await.unwrap();
@@ -48,8 +50,9 @@ async fn connecting_skips_dead_endpoints_and_names_the_trouble_when_all_are_dead
 
 /// A process that is stopped, or a host that has lost its network, still holds the connection: only the
 /// unanswered probe tells.
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_hanging_endpoint_is_left_when_its_probe_stays_unanswered() {
+    crate::clock::start();
     let fake = Fake::start(1).await;
     let deaf = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let options = Options {

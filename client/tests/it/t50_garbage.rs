@@ -9,8 +9,9 @@ use yunbase_client::filter::all;
 use yunbase_client::testing::fake::{Fake, Fault};
 use yunbase_client::{Client, ErrorKind};
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn answers_of_the_wrong_kind_are_errors() {
+    crate::clock::start();
     let fake = Fake::start(1).await;
     let client = fake
         .builder()
@@ -32,8 +33,9 @@ async fn answers_of_the_wrong_kind_are_errors() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn an_endpoint_that_speaks_something_else_is_unavailable() {
+    crate::clock::start();
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap();
     tokio::spawn(async move {

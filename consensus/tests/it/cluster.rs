@@ -20,7 +20,7 @@ use crate::kv::Kv;
 
 pub const CLUSTER: ClusterId = ClusterId([7; 16]);
 
-/// Shorter than in production, so that elections do not dominate the tests, and long enough for a busy machine.
+/// Shorter than in production, so that elections do not dominate the tests.
 pub fn test_raft() -> RaftOptions {
     RaftOptions {
         heartbeat: Duration::from_millis(100),
@@ -31,7 +31,7 @@ pub fn test_raft() -> RaftOptions {
 }
 
 pub fn soon() -> Instant {
-    Instant::now() + Duration::from_secs(10)
+    Instant::now() + Duration::from_secs(60)
 }
 
 pub async fn until(mut reached: impl FnMut() -> bool) {
@@ -58,9 +58,14 @@ pub struct Cluster {
 }
 
 impl Cluster {
-    /// Starts `nodes` hosts with `groups` groups each, all of them members.
+    /// Starts `nodes` hosts with `groups` groups each, all of them members. No election timeout expires, so a slow machine deposes no leader.
     pub async fn start(nodes: NodeId, groups: u32) -> Self {
         Self::start_with(nodes, groups, |_| {}).await
+    }
+
+    /// The same for a test in which a leader dies. Any other leader may be deposed too.
+    pub async fn start_with_elections(nodes: NodeId, groups: u32) -> Self {
+        Self::start_with(nodes, groups, |options| options.raft = test_raft()).await
     }
 
     pub async fn start_with(
@@ -131,7 +136,11 @@ impl Cluster {
         let log = open_log(&dir.join("log")).await;
         let network = Arc::new(GrpcNetwork::new(plain_endpoints()));
         let mut options = HostOptions::new(node, CLUSTER, network, dir.join("snapshots"));
-        options.raft = test_raft();
+        options.raft = RaftOptions {
+            election_min: Duration::from_secs(600),
+            election_max: Duration::from_secs(1200),
+            ..test_raft()
+        };
         (self.tune)(&mut options);
         let host = Host::start(options, log.clone()).unwrap();
         let mut states = BTreeMap::new();

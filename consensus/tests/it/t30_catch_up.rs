@@ -144,7 +144,7 @@ async fn a_follower_catches_up_from_a_snapshot() {
 /// All members at once, without a goodbye: what was acknowledged is in the synced logs.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_whole_cluster_comes_back_from_its_logs() {
-    let mut cluster = Cluster::start(3, 2).await;
+    let mut cluster = Cluster::start_with_elections(3, 2).await;
     for group in cluster.groups.clone() {
         for number in 0..20 {
             cluster.put(group, &format!("k{number}={number}")).await;

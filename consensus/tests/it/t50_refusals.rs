@@ -8,29 +8,26 @@ use futures::future::BoxFuture;
 use tokio::runtime::Handle;
 use tokio::time::Instant;
 use yunbase_consensus::{
-    Admission, ClusterId, DiskRoom, Group, GroupId, GrpcNetwork, Host, HostOptions, Lane,
-    LogEngine, LogOptions, Parties, Peer, PeerError, PeerNetwork, PeerRequest, PeerResponse,
-    ProposeError, ReadError, UnknownReason, plain_endpoints,
+    Admission, ClusterId, Determinism, DiskRoom, Group, GroupId, GrpcNetwork, Host, HostOptions,
+    Lane, LogEngine, LogOptions, Parties, Peer, PeerError, PeerNetwork, PeerRequest, PeerResponse,
+    ProposeError, ReadError, SimFaults, UnknownReason, plain_endpoints,
 };
 
-use crate::cluster::{CLUSTER, Cluster, soon};
+use crate::cluster::{CLUSTER, Cluster, soon, test_raft, until};
 use crate::kv::Kv;
+use crate::sim::Sim;
 
 /// Beyond the limit of what may be under way a proposal is refused at once; what was taken is done.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn overload_is_refused_at_once() {
-    let cluster = Cluster::start_with(3, 1, |options| {
+    let _determinism = Determinism::enter(1);
+    let dir = tempfile::tempdir().unwrap();
+    let sim = Sim::start_with(1, dir.path(), |options| {
         options.proposals.in_flight_max_commands = 10;
         options.proposals.command_max_bytes = 100;
     })
     .await;
-    let group = GroupId(0);
-    cluster.put(group, "a=1").await;
-    let leader = cluster.leader(group).await;
-    for node in 1..=3 {
-        *cluster.state(node, group).apply_delay.lock().unwrap() = Duration::from_millis(200);
-    }
-    let leading = cluster.group(leader, group);
+    let leading = sim.groups[&sim.leader(&[1, 2, 3]).await].clone();
     settled(&leading).await;
     let proposals = (0..30).map(|number| {
         let leading = leading.clone();
@@ -86,29 +83,26 @@ async fn a_leader_whose_disk_is_nearly_full_refuses_commands() {
 }
 
 /// A follower whose disk is full stores nothing, deposes nobody, and catches up when there is room.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_follower_whose_disk_is_full_waits_for_room() {
-    let cluster = Cluster::start(3, 1).await;
-    let group = GroupId(0);
-    cluster.put(group, "a=1").await;
-    cluster.converge(group).await;
-    let leader = cluster.leader(group).await;
-    let term = cluster.group(leader, group).status().leadership.term;
+    let _determinism = Determinism::enter(1);
+    let dir = tempfile::tempdir().unwrap();
+    let sim = Sim::start(1, dir.path()).await;
+    let leader = sim.leader(&[1, 2, 3]).await;
     let follower = 1 + leader % 3;
-    let host = &cluster.nodes[&follower].host;
-    host.set_disk_room(DiskRoom::Full);
-    let following = cluster.group(follower, group);
+    let (leading, following) = (&sim.groups[&leader], &sim.groups[&follower]);
+    following.read_barrier(soon()).await.unwrap();
+    let term = leading.status().leadership.term;
+    sim.hosts[&follower].set_disk_room(DiskRoom::Full);
     let before = following.status().last_log;
-    for number in 0..20 {
-        cluster.put(group, &format!("k{number}=1")).await;
+    for _ in 0..20 {
+        leading.propose(Bytes::from("a=1"), soon()).await.unwrap();
     }
-    // Longer than an election takes.
-    tokio::time::sleep(Duration::from_millis(1500)).await;
+    tokio::time::sleep(5 * test_raft().election_max).await;
     assert_eq!(following.status().last_log, before);
-    let leading = cluster.group(leader, group);
     assert_eq!(leading.status().leadership.term, term);
-    host.set_disk_room(DiskRoom::Enough);
-    assert_eq!(cluster.converge(group).await.len(), 21);
+    sim.hosts[&follower].set_disk_room(DiskRoom::Enough);
+    until(|| sim.states[&follower].content().applied.len() == 20).await;
     assert_eq!(leading.status().leadership.term, term);
 }
 
@@ -173,25 +167,31 @@ async fn settled(group: &Group) {
 }
 
 /// A proposal that is not answered in time may have happened, and says so.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_passed_deadline_leaves_the_outcome_unknown() {
-    let cluster = Cluster::start(3, 1).await;
-    let group = GroupId(0);
-    cluster.put(group, "a=1").await;
-    let leader = cluster.leader(group).await;
-    *cluster.state(leader, group).apply_delay.lock().unwrap() = Duration::from_millis(300);
-    let hasty = Instant::now() + Duration::from_millis(50);
-    let outcome = cluster
-        .group(leader, group)
-        .propose(Bytes::from("b=1"), hasty)
-        .await;
+    let _determinism = Determinism::enter(1);
+    let dir = tempfile::tempdir().unwrap();
+    let sim = Sim::start(1, dir.path()).await;
+    let leader = sim.leader(&[1, 2, 3]).await;
+    let one_way = Duration::from_millis(30);
+    sim.network.set_faults(SimFaults {
+        delay_min: one_way,
+        delay_max: one_way,
+        ..SimFaults::default()
+    });
+    let outcome = sim.propose(leader, "b=1", one_way).await;
     assert_eq!(
         outcome,
         Err(ProposeError::Unknown {
             reason: UnknownReason::Deadline
         })
     );
-    assert_eq!(cluster.converge(group).await, ["a=1", "b=1"]);
+    until(|| {
+        sim.states
+            .values()
+            .all(|state| state.content().applied == ["b=1"])
+    })
+    .await;
 }
 
 /// The network of a stranger, and how each of its requests ended.
@@ -240,7 +240,7 @@ async fn strangers_are_refused() {
     ] {
         let log = LogEngine::open(&dir.path().join(name), LogOptions::default()).unwrap();
         crate::exit::skip_global_destructors();
-        let endings = Arc::default();
+        let endings = Arc::new(Mutex::new(Vec::new()));
         let network = Arc::new(Overheard {
             network: GrpcNetwork::new(plain_endpoints()),
             endings: Arc::clone(&endings),
@@ -264,6 +264,8 @@ async fn strangers_are_refused() {
             (first, cluster.peer(1)),
         ];
         stranger.bootstrap(members.into()).await.unwrap();
+        let told = |ending: &Result<(), PeerError>| matches!(ending, Err(error) if error.to_string().contains(reason));
+        until(|| endings.lock().unwrap().iter().any(told)).await;
         let read = stranger
             .read_barrier(Instant::now() + Duration::from_millis(2500))
             .await;
@@ -278,12 +280,6 @@ async fn strangers_are_refused() {
         assert!(
             endings.iter().all(Result::is_err),
             "{name} got a word: {endings:?}"
-        );
-        // While a pause lasts after a refusal, requests do not leave and name what the refusal said.
-        let told = |ending: &Result<(), PeerError>| matches!(ending, Err(error) if error.to_string().contains(reason));
-        assert!(
-            endings.iter().any(told),
-            "{name} was not told why: {endings:?}"
         );
     }
     cluster.put(group, "a=2").await;

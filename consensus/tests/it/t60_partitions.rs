@@ -1,4 +1,4 @@
-//! Partitions and bad networks, simulated in memory. Each case prints its seed on failure.
+//! Partitions and bad networks, simulated in memory on a virtual clock. Each case prints its seed on failure.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -7,8 +7,8 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use tokio::time::Instant;
 use yunbase_consensus::{
-    Barrier, HostOptions, NodeId, Parties, PeerHandler, PeerRequest, PeerResponse, ProposeError,
-    RaftOptions, SimFaults,
+    Barrier, Determinism, HostOptions, NodeId, Parties, PeerHandler, PeerRequest, PeerResponse,
+    ProposeError, RaftOptions, SimFaults,
 };
 
 use crate::cluster::{soon, test_raft, until};
@@ -17,21 +17,17 @@ use crate::sim::{GROUP, Sim};
 /// A leader that is cut off neither commits nor serves a read, by quorum or by lease once that has run
 /// out; the majority goes on under another leader; after healing all have the same, including what
 /// the majority acknowledged.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_leader_that_is_cut_off_neither_commits_nor_reads() {
+    let _determinism = Determinism::enter(1);
     let cases = (1..=3).map(|seed| async move {
         eprintln!("seed {seed}");
         let dir = tempfile::tempdir().unwrap();
         let sim = Sim::start(seed, dir.path()).await;
-        // On a busy machine the first leader may be deposed before it has done anything.
-        let old = loop {
-            let leader = sim.leader(&[1, 2, 3]).await;
-            match sim.propose(leader, "a=1", Duration::from_secs(5)).await {
-                Ok(_) => break leader,
-                Err(ProposeError::NotLeader { .. }) => {}
-                Err(error) => panic!("{error}"),
-            }
-        };
+        let old = sim.leader(&[1, 2, 3]).await;
+        sim.propose(old, "a=1", Duration::from_secs(5))
+            .await
+            .unwrap();
 
         sim.network.partition(&BTreeSet::from([old]));
         // A lease outlives the cut by its length at most, and grants reads until then.
@@ -71,8 +67,9 @@ async fn a_leader_that_is_cut_off_neither_commits_nor_reads() {
 }
 
 /// A follower has asked its leader for a read index just after that was cut off: it does not wait for the answer once another leads.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_read_turns_to_the_new_leader_at_once() {
+    let _determinism = Determinism::enter(1);
     let dir = tempfile::tempdir().unwrap();
     let sim = Sim::start(1, dir.path()).await;
     let old = sim.leader(&[1, 2, 3]).await;
@@ -93,8 +90,9 @@ async fn a_read_turns_to_the_new_leader_at_once() {
 }
 
 /// Five voters, one gone and the others a chain with the leader at its end: its neighbour, whom every majority needs, must be let go.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_leader_that_reaches_a_minority_lets_the_majority_elect_another() {
+    let _determinism = Determinism::enter(1);
     let dir = tempfile::tempdir().unwrap();
     let sim = Sim::start_nodes(5, 1, dir.path(), |options| options.raft = test_raft()).await;
     let mut nodes = [1, 2, 3, 4, 5];
@@ -108,7 +106,10 @@ async fn a_leader_that_reaches_a_minority_lets_the_majority_elect_another() {
     }
 
     // Clients do not rest: writes make the neighbour's log the longest, and each read asks for heartbeats.
-    let (wait, deadline) = (test_raft().election_max, soon());
+    let (wait, deadline) = (
+        test_raft().election_max,
+        Instant::now() + Duration::from_secs(10),
+    );
     loop {
         let read = sim.groups[&old].read_barrier(Instant::now() + wait);
         let writes = [old, second, third].map(|node| sim.propose(node, "a=1", wait));
@@ -121,8 +122,9 @@ async fn a_leader_that_reaches_a_minority_lets_the_majority_elect_another() {
 }
 
 /// A member that is started again does not help to elect another leader while the last one may still read by its lease.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_restart_does_not_shorten_the_lease_of_a_leader() {
+    let _determinism = Determinism::enter(1);
     let (old, restarted, impatient) = (1, 2, 3);
     let lease = Duration::from_secs(3);
     let tune = |options: &mut HostOptions| {
@@ -132,21 +134,10 @@ async fn a_restart_does_not_shorten_the_lease_of_a_leader() {
             options.raft.election_max = lease + Duration::from_millis(100);
         }
     };
-    // The case needs `old` as an established leader, and a first leader may be deposed before it has committed anything.
-    let given_up = soon();
-    let (_dir, mut sim) = loop {
-        let dir = tempfile::tempdir().unwrap();
-        let sim = Sim::start_with(1, dir.path(), tune).await;
-        sim.leader(&[1, 2, 3]).await;
-        match sim.propose(old, "a=1", lease).await {
-            Ok(()) => break (dir, sim),
-            Err(ProposeError::NotLeader { .. }) if Instant::now() < given_up => {}
-            Err(error) => panic!("{error}"),
-        }
-        for host in sim.hosts.values() {
-            host.close_group(GROUP).await;
-        }
-    };
+    let dir = tempfile::tempdir().unwrap();
+    let mut sim = Sim::start_with(1, dir.path(), tune).await;
+    assert_eq!(sim.leader(&[1, 2, 3]).await, old);
+    sim.propose(old, "a=1", lease).await.unwrap();
     for group in sim.groups.values() {
         group.read_barrier(soon()).await.unwrap();
     }
@@ -167,8 +158,9 @@ async fn a_restart_does_not_shorten_the_lease_of_a_leader() {
 
 /// Members 320 ms apart, there and back, keep their leader, and a group that has long been idle still reads and writes: a
 /// leader that never hears an answer in time would lose its lease, while its followers hear it and elect nobody else.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn distant_members_serve_after_a_rest() {
+    let _determinism = Determinism::enter(1);
     let dir = tempfile::tempdir().unwrap();
     let sim = Sim::start_with(1, dir.path(), |_| {}).await;
     let leader = sim.leader(&[1, 2, 3]).await;
@@ -190,8 +182,9 @@ async fn distant_members_serve_after_a_rest() {
 
 /// A follower that takes entries steadily, but would need a minute for all of them, does not keep its leader from
 /// shortening the log: it gets a snapshot.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_slow_follower_does_not_hold_the_log_of_its_leader() {
+    let _determinism = Determinism::enter(1);
     let (leader, slow) = (1, 3);
     let dir = tempfile::tempdir().unwrap();
     let sim = Sim::start_with(1, dir.path(), |options| {
@@ -222,8 +215,10 @@ async fn a_slow_follower_does_not_hold_the_log_of_its_leader() {
         let before = matched();
         until(|| matched() > before).await;
     }
+    let began = Instant::now();
     until(|| leading.status().purged == leading.status().snapshot).await;
     until(|| sim.states[&slow].content().applied.len() == 240).await;
+    assert!(began.elapsed() < Duration::from_secs(20));
 }
 
 /// A node that answers each request a quarter of a second late.
@@ -248,8 +243,9 @@ impl PeerHandler for Slow {
 }
 
 /// A network that loses, repeats and reorders messages slows the group down but loses nothing.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_bad_network_loses_nothing() {
+    let _determinism = Determinism::enter(1);
     let cases = (1..=3).map(|seed| async move {
         eprintln!("seed {seed}");
         let dir = tempfile::tempdir().unwrap();

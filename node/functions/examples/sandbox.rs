@@ -1,4 +1,5 @@
 //! What the sandbox does on this machine, and what it costs: `cargo run --example sandbox -- full` (or `namespaces`, `process`, `none`).
+//! A second argument is the path of Node.js.
 
 #![allow(clippy::print_stdout)]
 
@@ -50,7 +51,10 @@ async fn tell(isolation: Isolation) -> Result<(), Box<dyn Error>> {
     std::fs::create_dir_all(packages.join("one"))?;
     std::fs::write(scripts.join("worker.js"), WORKER)?;
     let launcher = Launcher::new(SandboxOptions {
-        node: "/usr/bin/node".into(),
+        node: std::env::args()
+            .nth(2)
+            .unwrap_or_else(|| "/usr/bin/node".into())
+            .into(),
         launcher: vec![std::env::current_exe()?.into(), INSIDE.into()],
         scripts,
         packages,

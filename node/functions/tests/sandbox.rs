@@ -18,6 +18,8 @@ use yunbase_functions::sandbox::{
 
 /// Where a test that runs as another user finds the launcher.
 const LAUNCHER: &str = "YUNBASE_TEST_LAUNCHER";
+/// Where it finds Node.js.
+const NODE: &str = "YUNBASE_TEST_NODE";
 
 /// Evaluates each line that comes in, with `own` as the package's path, and answers with a line.
 const WORKER: &str = r"
@@ -34,6 +36,16 @@ host.on('close', () => process.exit());
 struct Machine {
     launcher: Launcher,
     folder: TempDir,
+}
+
+/// The Node.js in the `PATH`, or the one that a version manager's shim there starts.
+fn node() -> PathBuf {
+    let program = std::env::var_os(NODE).unwrap_or("node".into());
+    let output = Command::new(program)
+        .args(["--print", "process.execPath"])
+        .output()
+        .expect("these tests need Node.js in the PATH");
+    String::from_utf8(output.stdout).unwrap().trim_end().into()
 }
 
 async fn machine(isolation: Isolation) -> Machine {
@@ -55,7 +67,7 @@ async fn machine_behind(mut wrapper: Vec<OsString>, isolation: Isolation) -> Mac
     let program = std::env::var_os(LAUNCHER);
     wrapper.push(program.unwrap_or(env!("CARGO_BIN_EXE_yunbase-inside").into()));
     let options = SandboxOptions {
-        node: PathBuf::from("/usr/bin/node"),
+        node: node(),
         launcher: wrapper,
         scripts: folder.path().join("scripts"),
         packages: folder.path().join("packages"),
@@ -91,11 +103,20 @@ fn again_as_nobody(test: &str) {
     };
     let tests = copy(std::env::current_exe().unwrap().into(), "tests");
     let launcher = copy(env!("CARGO_BIN_EXE_yunbase-inside").into(), "launcher");
+    // A version manager installs Node.js in the home directory, which other users may be unable to enter.
+    let mut node = node();
+    if node
+        .ancestors()
+        .any(|path| fs::metadata(path).unwrap().permissions().mode() & 0o001 == 0)
+    {
+        node = copy(node.into(), "node");
+    }
     let output = Command::new("setpriv")
         .args(["--reuid=65534", "--regid=65534", "--clear-groups"])
         .arg(tests)
         .args(["--exact", test, "--nocapture"])
         .env(LAUNCHER, launcher)
+        .env(NODE, node)
         .output()
         .unwrap();
     let text = String::from_utf8_lossy(&output.stdout) + String::from_utf8_lossy(&output.stderr);

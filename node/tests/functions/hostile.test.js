@@ -9,13 +9,6 @@ const { BOMB, TIMEOUT_S, deployHostile, functions, names, neighbour } = require(
 
 /** Longest that an answer may take beyond the function's own time: the start of a process, and what a busy machine adds. */
 const GRACE_MS = 5000;
-/** How much slower the slowest of a hundred calls of another function may be. */
-const SLOWDOWN = 2;
-/** Below this it says more of the machine, which three nodes, their attackers and this test may have to share two cores of:
- * the bare ratio is checked by `deploy/bench-functions`, on a machine that does nothing else. */
-const P99_MS_MIN = 100;
-/** A percentile of a second is a matter of luck too: something else on the machine may fall into it. */
-const LOOKS_MAX = 4;
 const LOOK_MS = 1000;
 
 test.before(deployHostile);
@@ -61,16 +54,11 @@ test('FN11: of what is printed without end the beginning is kept, and the rest i
   });
 });
 
-/** The slowest of a hundred calls of the neighbour within `ms`, one after the other through the first node. */
+/** Calls the neighbour through the first node, for `ms` and at least ten times. `deploy/bench-functions` measures its latency. */
 async function look(ms) {
-  const times = [];
-  for (const until = Date.now() + ms; Date.now() < until;) {
-    const began = process.hrtime.bigint();
-    await call(neighbour, 1, FIRST_NODE);
-    times.push(Number(process.hrtime.bigint() - began) / 1e6);
+  for (let calls = 0, until = Date.now() + ms; calls < 10 || Date.now() < until; calls++) {
+    assert.equal(await call(neighbour, 1, FIRST_NODE), 1);
   }
-  times.sort((a, b) => a - b);
-  return times[Math.min(times.length - 1, Math.floor(times.length * 0.99))];
 }
 
 /** Some at the same time, so that a node has every kind of trouble. */
@@ -81,19 +69,12 @@ const rounds = [
 ];
 
 for (const titles of rounds) {
-  test(`another function is still answered promptly while one ${titles.join(', and one ')}`, async () => {
-    const looks = [];
-    const isWithin = ({ usual, seen }) => seen <= SLOWDOWN * Math.max(usual, P99_MS_MIN);
-    while (looks.length < LOOKS_MAX && !looks.some(isWithin)) {
-      const usual = await look(LOOK_MS);
-      let over = false;
-      const attacks = titles.map(async (title) => {
-        while (!over) await call(names[title], {}, FIRST_NODE).catch(() => {});
-      });
-      const seen = await look(LOOK_MS).finally(() => (over = true));
-      await Promise.all(attacks);
-      looks.push({ usual, seen });
-    }
-    assert.ok(looks.some(isWithin), JSON.stringify(looks));
+  test(`another function is still answered while one ${titles.join(', and one ')}`, async () => {
+    let over = false;
+    const attacks = titles.map(async (title) => {
+      while (!over) await call(names[title], {}, FIRST_NODE).catch(() => {});
+    });
+    await look(LOOK_MS).finally(() => (over = true));
+    await Promise.all(attacks);
   });
 }

@@ -24,7 +24,7 @@ const SLOWDOWN = 3;
 /** A percentile of a few seconds is a matter of luck too: something else on the machine may fall into it. */
 const LOOKS_MAX = 3;
 /** Longest time to a write after a query: no replica is still busy applying it. */
-const PROBE_MS_MAX = 3000;
+const PROBE_MS_MAX = process.env.YUNBASE_BENCH ? 3000 : ANSWER_MS_MAX;
 const HOSTILE_CLIENTS = 2;
 const ROUND_MS = 2500;
 

@@ -201,16 +201,14 @@ join_token = {token:?}
         end(self.running.swap_remove(position).1)
     }
 
-    /// Stops host `k` as a supervisor does; returns how long that took.
-    pub(crate) fn stop(&mut self, k: u16) -> Duration {
+    /// Stops host `k` as a supervisor does.
+    pub(crate) fn stop(&mut self, k: u16) {
         let position = self.running.iter().position(|(own, _)| *own == k).unwrap();
         let (_, child) = self.running.swap_remove(position);
         let pid = nix::unistd::Pid::from_raw(i32::try_from(child.id()).unwrap());
-        let began = Instant::now();
         nix::sys::signal::kill(pid, nix::sys::signal::Signal::SIGTERM).unwrap();
         let status = end(child);
         assert!(status.success(), "{status}\n{}", self.log(k));
-        began.elapsed()
     }
 }
 

@@ -231,7 +231,6 @@ async fn t20_answers_about_the_world_equal_a_plain_filter() {
     assert!(places.len() > PLACES_MIN);
     let cluster = Cluster::start(3, 18_200);
 
-    let began = Instant::now();
     let imported = cluster.yunbase(&[
         "db",
         "import",
@@ -242,15 +241,14 @@ async fn t20_answers_about_the_world_equal_a_plain_filter() {
         "--target",
         cluster.folder(),
     ]);
-    let took_s = began.elapsed().as_secs_f64();
     let told = String::from_utf8(imported.stderr).unwrap();
     assert!(imported.status.success(), "{told}");
     let report: serde_json::Value = serde_json::from_slice(&imported.stdout).unwrap();
     assert_eq!(report["written"], places.len(), "{report}");
-    assert!(
-        told.contains(&format!("{} rows in ", places.len())),
-        "it sums up: {told}"
-    );
+    let (_, summary) = told
+        .split_once(&format!("{} rows in ", places.len()))
+        .expect(&told);
+    let took_s: f64 = summary.split(' ').next().unwrap().parse().unwrap();
     assert!(
         took_s < SILENCE_MAX_S || told.contains(" rejected, "),
         "{took_s:.1} s without a word: {told}"

@@ -1,7 +1,7 @@
 //! One sync for all who wait, completions in order, and what does not deserve a sync of its own.
 
 use std::pin::Pin;
-use std::sync::Arc;
+use std::sync::{Arc, Barrier};
 use std::task::{Context, Poll, Wake, Waker};
 
 use openraft::storage::RaftLogStorage;
@@ -138,25 +138,44 @@ async fn a_full_queue_makes_appends_wait() {
     assert_eq!(indexes(&mut log).await, [0, 1, 2]);
 }
 
-/// The real thing: many groups on the writer thread share syncs.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+/// A waker that stops the thread that wakes it, between two meetings at a barrier.
+struct Stopping(Barrier);
+
+impl Wake for Stopping {
+    fn wake(self: Arc<Self>) {
+        self.0.wait();
+        self.0.wait();
+    }
+}
+
+/// What many groups queue while the writer thread is busy takes one sync.
+#[tokio::test]
 async fn rocksdb_shares_syncs() {
     let dir = tempfile::tempdir().unwrap();
     let engine = open(dir.path());
-    let tasks = (0..32).map(|group| {
-        let mut log = engine.group(GroupId(group));
-        tokio::spawn(async move {
-            for index in 0..20 {
-                append(&mut log, 1, [index]).await;
-            }
-        })
-    });
-    for task in tasks.collect::<Vec<_>>() {
-        task.await.unwrap();
+    let writer = Arc::new(Stopping(Barrier::new(2)));
+    let waker = Waker::from(writer.clone());
+    let (done, mut first) = TypeConfig::oneshot();
+    assert!(
+        Pin::new(&mut first)
+            .poll(&mut Context::from_waker(&waker))
+            .is_pending()
+    );
+    let mut log = engine.group(GroupId(0));
+    log.append([entry(1, 0, 16)], IOFlushed::signal(done))
+        .await
+        .unwrap();
+    writer.0.wait();
+    let mut waiting = Vec::new();
+    for group in 1..=32 {
+        waiting.push(submit(&mut engine.group(GroupId(group)), 1, 0..20).await);
+    }
+    writer.0.wait();
+    for flushed in waiting {
+        flushed.await.unwrap().unwrap();
     }
     let stats = engine.stats();
-    assert_eq!(stats.entries, 640);
-    assert!(stats.syncs < 600, "{stats:?}");
+    assert_eq!((stats.entries, stats.syncs), (641, 2));
     assert_eq!(stats.sync_latency.iter().sum::<u64>(), stats.syncs);
     engine.close().await.unwrap();
     assert!(matches!(

@@ -356,6 +356,9 @@ async fn slow_lookups_keep_few_threads_and_end_in_an_answer() {
     for (answer, _) in futures::future::join_all(requests).await {
         assert!(answer.starts_with("http/1.1 504"), "{answer}");
     }
+    while asked.load(Ordering::SeqCst) == 0 {
+        tokio::task::yield_now().await;
+    }
     assert_eq!(asked.load(Ordering::SeqCst), 1);
     drop(release);
 }

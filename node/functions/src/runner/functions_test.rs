@@ -192,11 +192,21 @@ async fn a_late_call_is_killed_with_its_children() {
         )],
     );
     version.timeout = Duration::from_millis(300);
-    let version = Arc::new(version);
     for event in ["blocked", "waiting"] {
-        let error = kit.call(&version, json!(event)).await.unwrap_err();
-        assert_eq!(error.reason, Reason::TimedOut(version.timeout));
-        let lines = error.ended.unwrap().lines;
+        // The time limit grows until it lets the function start its child.
+        let lines = loop {
+            let error = kit
+                .call(&Arc::new(version.clone()), json!(event))
+                .await
+                .unwrap_err();
+            assert_eq!(error.reason, Reason::TimedOut(version.timeout));
+            let lines = error.ended.unwrap().lines;
+            if !lines.is_empty() || version.timeout > LONG / 4 {
+                break lines;
+            }
+            version.timeout *= 2;
+            version.id.push('+');
+        };
         assert_eq!(lines.len(), 1, "{lines:?}");
         // Killed is not yet gone.
         let begin = Instant::now();
@@ -240,8 +250,9 @@ async fn whatever_a_function_does_to_its_process_harms_only_its_own_call() {
             };",
         )],
     );
+    let patient = Arc::new(version.clone());
+    version.id = "brief".to_owned();
     version.timeout = Duration::from_millis(700);
-    let version = Arc::new(version);
     for (event, part) in [
         ("exits", "exit status: 7"),
         ("closes", "exit status: 1"),
@@ -253,7 +264,21 @@ async fn whatever_a_function_does_to_its_process_harms_only_its_own_call() {
         ("prints", "time limit"),
         ("floods", "time limit"),
     ] {
-        let error = kit.call(&version, json!(event)).await.unwrap_err();
+        let error = loop {
+            if part != "time limit" {
+                break kit.call(&patient, json!(event)).await.unwrap_err();
+            }
+            // The time limit grows until it lets the function fill its log.
+            let error = kit
+                .call(&Arc::new(version.clone()), json!(event))
+                .await
+                .unwrap_err();
+            if error.ended.as_ref().unwrap().cut_bytes > 0 || version.timeout > LONG / 4 {
+                break error;
+            }
+            version.timeout *= 2;
+            version.id.push('+');
+        };
         assert!(error.to_string().contains(part), "{event}: {error}");
         let ended = error.ended.unwrap();
         let bytes: usize = ended.lines.iter().map(|line| line.text.len()).sum();
@@ -262,7 +287,7 @@ async fn whatever_a_function_does_to_its_process_harms_only_its_own_call() {
             assert!(ended.cut_bytes > 0 && bytes > 200 << 10, "{event}: {bytes}");
         }
         assert_eq!(
-            kit.value(&version, json!("fine")).await,
+            kit.value(&patient, json!("fine")).await,
             "fine",
             "after {event}"
         );

@@ -20,6 +20,17 @@ use crate::sandbox::{Isolation, Launcher, SandboxOptions};
 /// Long enough for a busy machine: no test waits for it.
 pub(super) const LONG: Duration = Duration::from_secs(120);
 
+/// Waits for a number of milliseconds, or until a [`Hold`] is dropped, and returns its process id.
+pub(super) const SLEEPS: &str = "const sleep = (ms) => new Promise((done) => setTimeout(done, ms));
+exports.main = async (event) => {
+    if (typeof event === 'number') await sleep(event);
+    else while (require('fs').existsSync(event)) await sleep(5);
+    return process.pid;
+};";
+
+/// A call with the path of this file as its event runs for as long as the file exists.
+pub(super) type Hold = tempfile::NamedTempFile;
+
 /// A cluster that greets whoever connects.
 #[derive(Debug)]
 struct Greeter;

@@ -6,23 +6,12 @@ use std::time::Duration;
 use futures::future::join_all;
 use serde_json::{Value, json};
 
-use super::kit_test::{Kit, until};
+use super::kit_test::{Hold, Kit, SLEEPS, until};
 use super::unawaited_test::call_as;
 use crate::call::{Reason, Version};
 
 /// Keeps the thread busy for `ms` of CPU time.
 const COMPUTE: &str = "const compute = (ms) => { for (const from = process.cpuUsage(); process.cpuUsage(from).user < ms * 1000;) Array(1e4).join(); };";
-
-/// A function whose calls wait until it has a call with the event `"end"`.
-fn waiting(kit: &Kit, name: &str) -> Arc<Version> {
-    let text = "
-        let end;
-        const ended = new Promise((done) => { end = done; });
-        exports.main = async (event) => { event === 'end' ? end() : await ended; return process.pid; };";
-    let mut version = kit.package(name, &[("index.js", text)]);
-    version.concurrency = 2;
-    Arc::new(version)
-}
 
 fn harm(kit: &Kit, version: &Version) -> String {
     let harm = kit.runner.harm_of(&version.id, &version.package);
@@ -37,10 +26,15 @@ async fn the_first_stall_names_its_function_for_good_and_times_out_no_other() {
     );
     let file = folder.path().join("findings");
     kit.runner.keep_findings_in(file.clone());
-    let text = format!(
-        "{COMPUTE} exports.main = async (ms) => {{ await new Promise(setImmediate); compute(ms); return process.pid; }};"
-    );
-    let export = kit.function("export", &text);
+    // Other calls get back at most ten seconds, so a stall that gets little of a core ends early, and is repeated below.
+    let text = "exports.main = async () => {
+        await new Promise(setImmediate);
+        const [from, end] = [process.cpuUsage(), Date.now() + 4000];
+        const isComplete = () => process.cpuUsage(from).user >= 1_500_000;
+        while (!isComplete() && Date.now() < end) Array(1e4).join();
+        return { pid: process.pid, isComplete: isComplete() };
+    };";
+    let export = kit.function("export", text);
     let text = "exports.main = () => new Promise((done) => setTimeout(done, 300, process.pid));";
     let mut small = kit.package("small", &[("index.js", text)]);
     small.timeout = Duration::from_secs(1);
@@ -49,9 +43,12 @@ async fn the_first_stall_names_its_function_for_good_and_times_out_no_other() {
     let mut unawaited = kit.package("unawaited", &[("index.js", text)]);
     unawaited.timeout = small.timeout;
     let (_, mut lines) = call_as(&kit, &Arc::new(unawaited), "ann").await;
-    let pids = tokio::join!(kit.value(&small, json!(0)), kit.value(&export, json!(1500)));
+    let (pid, mut stall) = tokio::join!(kit.value(&small, json!(0)), kit.value(&export, json!(0)));
     assert_eq!(lines.recv().await.unwrap(), "ann");
-    assert_eq!(pids.0, pids.1);
+    assert_eq!(pid, stall["pid"]);
+    while stall["isComplete"] == false && harm(&kit, &export).is_empty() {
+        stall = kit.value(&export, json!(0)).await;
+    }
     until(|| file.exists()).await;
     assert_eq!(harm(&kit, &small), "");
 
@@ -92,7 +89,12 @@ async fn a_burst_that_allocates_fails_only_calls_of_its_own() {
     let text = "
         const pause = (ms) => new Promise((done) => setTimeout(done, ms));
         exports.main = async () => { await pause(500); const photo = Buffer.alloc(30 << 20, 1); await pause(1500); return photo[0]; };";
-    let (photo, neighbour) = (kit.function("photo", text), waiting(&kit, "neighbour"));
+    let (photo, neighbour) = (
+        kit.function("photo", text),
+        kit.function("neighbour", SLEEPS),
+    );
+    let hold = Hold::new().unwrap();
+    let held = json!(hold.path());
     let burst = async {
         let outcomes = join_all((0..10).map(|_| kit.call(&photo, json!(0)))).await;
         let errors: Vec<_> = outcomes.into_iter().filter_map(Result::err).collect();
@@ -102,10 +104,9 @@ async fn a_burst_that_allocates_fails_only_calls_of_its_own() {
                 .iter()
                 .all(|error| matches!(error.reason, Reason::OutOfMemory(_)))
         );
-        kit.value(&neighbour, json!("end")).await
+        drop(hold);
     };
-    let pids = tokio::join!(kit.value(&neighbour, json!(0)), burst);
-    assert_eq!(pids.0, pids.1);
+    tokio::join!(kit.value(&neighbour, held), burst);
     assert!(harm(&kit, &photo).contains("memory"));
     assert_eq!(harm(&kit, &neighbour), "");
 }

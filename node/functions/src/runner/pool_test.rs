@@ -7,15 +7,9 @@ use futures::future::join_all;
 use serde_json::json;
 use yunbase_load::{Bottleneck, Forecast};
 
-use super::kit_test::{Kit, LONG, invocation};
+use super::kit_test::{Hold, Kit, LONG, SLEEPS, invocation};
 use crate::call::{CallError, Reason, Version};
 use crate::limits::{CRASH_PAUSE, CRASHES_MAX};
-
-/// Takes as many milliseconds as it is told, and tells its process.
-const SLEEPS: &str = "exports.main = async (ms) => {
-    await new Promise((done) => setTimeout(done, ms));
-    return process.pid;
-};";
 
 /// Waits until something is so: workers end in their own time.
 async fn until(kit: &Kit, is_so: impl Fn(super::RunnerFacts) -> bool) {
@@ -38,8 +32,14 @@ async fn a_function_gets_more_workers_when_its_calls_take_long() {
         1,
         "one is enough for one caller"
     );
-    let calls = (0..8).map(|_| kit.value(&function, json!(400)));
-    let mut processes = join_all(calls).await;
+    let hold = Hold::new().unwrap();
+    let held = json!(hold.path());
+    let calls = (0..8).map(|_| kit.value(&function, held.clone()));
+    let release = async {
+        until(&kit, |facts| facts.running >= 2).await;
+        drop(hold);
+    };
+    let (mut processes, ()) = tokio::join!(join_all(calls), release);
     processes.sort_by_key(|process| process.as_u64());
     processes.dedup();
     assert!((2..=3).contains(&processes.len()), "{processes:?}");
@@ -56,8 +56,9 @@ async fn a_full_queue_and_a_passed_deadline_are_told_apart() {
     kit.value(&function, json!(0)).await;
 
     let (runner, version) = (kit.runner.clone(), function.clone());
-    let busy =
-        tokio::spawn(async move { runner.call(&version, invocation(&json!(1000), "")).await });
+    let hold = Hold::new().unwrap();
+    let held = json!(hold.path());
+    let busy = tokio::spawn(async move { runner.call(&version, invocation(&held, "")).await });
     until(&kit, |facts| facts.running == 1).await;
     let mut hasty = invocation(&json!(0), "");
     hasty.deadline = Instant::now() + Duration::from_millis(50);
@@ -66,7 +67,11 @@ async fn a_full_queue_and_a_passed_deadline_are_told_apart() {
     assert_eq!(error.ended, None);
 
     let calls = (0..4).map(|_| kit.call(&function, json!(0)));
-    let answers = join_all(calls).await;
+    let release = async {
+        until(&kit, |facts| facts.waiting == 2).await;
+        drop(hold);
+    };
+    let (answers, ()) = tokio::join!(join_all(calls), release);
     let refused: Vec<&CallError> = answers.iter().filter_map(|it| it.as_ref().err()).collect();
     assert_eq!(refused.len(), 2);
     assert!(
@@ -80,16 +85,17 @@ async fn a_call_whose_caller_has_gone_keeps_its_worker_until_it_ends() {
     let kit = Kit::new(|options| options.limits.workers_per_version_max = 1).await;
     let function = kit.function("sleeps", SLEEPS);
     kit.value(&function, json!(0)).await;
-    let call = kit.call(&function, json!(200));
-    assert!(
-        tokio::time::timeout(Duration::from_millis(20), call)
-            .await
-            .is_err()
-    );
-    assert_eq!(kit.runner.facts().running, 1);
-    let begin = Instant::now();
-    kit.value(&function, json!(0)).await;
-    assert!(begin.elapsed() > Duration::from_millis(100));
+    let hold = Hold::new().unwrap();
+    let held = json!(hold.path());
+    tokio::select! {
+        _ = kit.call(&function, held) => panic!("the call is held"),
+        () = until(&kit, |facts| facts.running == 1) => {}
+    }
+    let release = async {
+        until(&kit, |facts| (facts.running, facts.waiting) == (1, 1)).await;
+        drop(hold);
+    };
+    tokio::join!(kit.value(&function, json!(0)), release);
     assert_eq!(kit.runner.facts().running, 0);
 }
 
@@ -147,10 +153,13 @@ async fn workers_of_a_retired_version_end_after_their_calls() {
     let (old, new) = (kit.function("old", SLEEPS), kit.function("new", SLEEPS));
     kit.value(&old, json!(0)).await;
     kit.value(&new, json!(0)).await;
-    let call = kit.call(&old, json!(200));
+    let hold = Hold::new().unwrap();
+    let held = json!(hold.path());
+    let call = kit.call(&old, held);
     let retire = async {
         until(&kit, |facts| facts.running == 1).await;
         kit.runner.retire(|version: &Version| version.id == "old");
+        drop(hold);
     };
     let (answer, ()) = tokio::join!(call, retire);
     answer.unwrap();
@@ -174,11 +183,13 @@ async fn a_stopped_runner_ends_its_calls_and_leaves_no_process() {
     let kit = Kit::new(|_| {}).await;
     let function: Arc<Version> = kit.function("sleeps", SLEEPS);
     let process = kit.value(&function, json!(0)).await;
+    let hold = Hold::new().unwrap();
+    let held = json!(hold.path());
     let stop = async {
         until(&kit, |facts| facts.running == 1).await;
-        kit.runner.stop(Instant::now() + LONG).await;
+        tokio::join!(kit.runner.stop(Instant::now() + LONG), async { drop(hold) });
     };
-    let (answer, ()) = tokio::join!(kit.call(&function, json!(200)), stop);
+    let (answer, ()) = tokio::join!(kit.call(&function, held), stop);
     answer.unwrap();
     assert!(!std::path::Path::new(&format!("/proc/{process}")).exists());
     let error = kit.call(&function, json!(0)).await.unwrap_err();

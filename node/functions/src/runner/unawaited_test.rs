@@ -60,7 +60,12 @@ async fn it_keeps_the_module_variables_from_the_next_call() {
             outputs.push((user, call_as(&kit, &function, user).await.1));
         }
         for (user, mut lines) in outputs {
-            assert_eq!(lines.recv().await.unwrap(), format!("{user} {user}"));
+            let mut line = lines.recv().await.unwrap();
+            // A call that gets the worker of an earlier one is warned about the thread.
+            if line.starts_with("several calls use a connection") {
+                line = lines.recv().await.unwrap();
+            }
+            assert_eq!(line, format!("{user} {user}"));
         }
     }
 }

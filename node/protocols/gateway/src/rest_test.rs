@@ -468,7 +468,7 @@ async fn failures_have_their_status() {
     assert_eq!((status, &answer["code"]), (400, &json!("INVALID_PARAM")));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_slow_node_and_a_busy_one_have_theirs() {
     let limits = Limits {
         requests_in_flight_max: 1,

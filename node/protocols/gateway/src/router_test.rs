@@ -329,7 +329,7 @@ async fn a_panic_is_an_answer() {
     assert_eq!(code_of(&node(), body).await, "SYS_ERR");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_slow_node_is_answered_for() {
     let limits = Limits {
         request_deadline: Duration::from_millis(30),
@@ -364,7 +364,7 @@ async fn every_request_is_counted_and_so_is_a_refusal() {
     );
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn too_much_at_once_is_refused() {
     let limits = Limits {
         requests_in_flight_max: 1,

@@ -7,7 +7,7 @@
 use std::pin::Pin;
 use std::sync::{Arc, Weak};
 use std::task::{Context, Poll};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use bytes::Bytes;
 use futures::{Stream, StreamExt as _};
@@ -16,6 +16,7 @@ use s3s::StdError;
 use s3s::stream::{ByteStream, RemainingLength};
 use tokio::sync::OwnedSemaphorePermit;
 use tokio::task::AbortHandle;
+use tokio::time::Instant;
 use yunbase_files::error::{StorageError, StorageResult};
 use yunbase_files::files::FileBody;
 
@@ -207,7 +208,7 @@ mod tests {
         }
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn who_takes_nothing_keeps_no_permit() {
         let permits = permits();
         let idle = Duration::from_millis(50);

@@ -456,12 +456,12 @@ pub(crate) mod tests {
         }
     }
 
-    /// A clock that is an hour ahead.
-    struct Ahead;
+    /// A wall clock that follows the paused one, and shows this time at that instant.
+    struct Virtual(i64, Instant);
 
-    impl Clock for Ahead {
+    impl Clock for Virtual {
         fn now_unix_ms(&self) -> i64 {
-            SystemClock.now_unix_ms() + 3_600_000
+            self.0 + self.1.elapsed().as_millis() as i64
         }
     }
 
@@ -641,11 +641,10 @@ pub(crate) mod tests {
             bed: bed.clone(),
             writes: AtomicU32::new(0),
         });
-        let (first, second) = (runs(&bed, 1, lease), runs(&watched, 2, lease));
-        let second = Runs {
-            clock: Arc::new(Ahead),
-            ..second
-        };
+        let (mut first, mut second) = (runs(&bed, 1, lease), runs(&watched, 2, lease));
+        let now_ms = SystemClock.now_unix_ms();
+        first.clock = Arc::new(Virtual(now_ms, Instant::now()));
+        second.clock = Arc::new(Virtual(now_ms + 3_600_000, Instant::now()));
         let long = |_| async {
             tokio::time::sleep(Duration::from_millis(900)).await;
             Ok(answer("long"))

@@ -230,9 +230,10 @@ async fn no_read_slips_through_a_change_of_rules() {
     let pair = Arc::new(pair().await);
     create(&pair.near).await;
     let stop = Arc::new(AtomicBool::new(false));
+    let (answer, mut answered) = tokio::sync::watch::channel(());
     let readers: Vec<_> = (0..4)
         .map(|number| {
-            let (pair, stop) = (pair.clone(), stop.clone());
+            let (pair, stop, answer) = (pair.clone(), stop.clone(), answer.clone());
             tokio::spawn(async move {
                 let side = if number % 2 == 0 {
                     &pair.near
@@ -240,7 +241,6 @@ async fn no_read_slips_through_a_change_of_rules() {
                     &pair.far
                 };
                 let by_id = number < 2;
-                let mut answers = 0;
                 while !stop.load(Ordering::Relaxed) {
                     // A refusal may come without any wait, and others need the threads too.
                     tokio::task::yield_now().await;
@@ -254,15 +254,15 @@ async fn no_read_slips_through_a_change_of_rules() {
                             for document in found(reply) {
                                 assert_eq!(document.get_bool("secret").ok(), Some(false));
                             }
-                            answers += 1;
+                            answer.send_replace(());
                         }
                         Err(failure) => assert_eq!(failure.code, DENIED),
                     }
                 }
-                answers
             })
         })
         .collect();
+    drop(answer);
     as_admin(
         &pair.near,
         insert("c", &[doc! { "_id": 1, "secret": false }]),
@@ -270,7 +270,8 @@ async fn no_read_slips_through_a_change_of_rules() {
     .await;
     for _ in 0..15 {
         set_access(&pair.near, doc! { "mode": "READONLY" }).await;
-        tokio::time::sleep(Duration::from_millis(10)).await;
+        answered.mark_unchanged();
+        answered.changed().await.expect("a reader is left");
         set_access(&pair.near, doc! { "mode": "ADMINONLY" }).await;
         for secret in [true, false] {
             let change = doc! { "$set": { "secret": secret } };
@@ -278,11 +279,9 @@ async fn no_read_slips_through_a_change_of_rules() {
         }
     }
     stop.store(true, Ordering::Relaxed);
-    let mut answers = 0;
     for reader in readers {
-        answers += reader.await.expect("no secret was seen");
+        reader.await.expect("no secret was seen");
     }
-    assert!(answers > 0, "nothing was ever read");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -22,7 +22,7 @@ fn trickling(pauses: Vec<Duration>, arrival: &Arrival, timeouts: Timeouts) -> Ar
     ArrivingBody::new(Body::from_stream(pieces), None, arrival.clone(), timeouts)
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_body_may_be_slow_but_not_stand_still() {
     let timeouts = Timeouts {
         idle: Duration::from_secs(1),
@@ -42,7 +42,7 @@ async fn a_body_may_be_slow_but_not_stand_still() {
     assert_eq!(arrival.stopped(), Some(Stop::Idle));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_body_may_not_trickle_for_ever() {
     let timeouts = Timeouts {
         whole: Duration::from_millis(100),

@@ -159,7 +159,7 @@ mod tests {
         Arrival::new(stream::iter(pieces), &limits())
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn pieces_become_bytes() {
         let pieces = ["ab", "", "cde"].map(|piece| Ok(Bytes::from(piece)));
         let mut all = String::new();
@@ -179,7 +179,7 @@ mod tests {
         }
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn what_breaks_off_says_why() {
         let pieces = vec![Ok(Bytes::from("ab")), Err("reset by peer".to_owned())];
         let why = fault(of(pieces)).await;
@@ -194,7 +194,7 @@ mod tests {
         }))
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn pauses_and_the_whole_have_their_time() {
         for (pause_ms, part) in [(5000, "no upload data was received"), (5, "took longer")] {
             let why = fault(Arrival::new(every(pause_ms), &limits())).await;
@@ -202,7 +202,7 @@ mod tests {
         }
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn the_time_of_a_slow_reader_is_not_the_clients() {
         let mut arrival = Arrival::new(every(20), &limits());
         assert!(arrival.next().await.unwrap().is_ok());
@@ -210,7 +210,7 @@ mod tests {
         assert!(arrival.next().await.unwrap().is_ok());
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn draining_ends() {
         of(vec![Ok(Bytes::from("x")); 5]).drain().await;
         Arrival::new(every(5), &limits()).drain().await;

@@ -528,7 +528,7 @@ mod tests {
         let _free = places.acquire().await.unwrap();
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn a_reader_that_takes_nothing_is_let_go() {
         let (places, permit) = permits();
         let body = send(

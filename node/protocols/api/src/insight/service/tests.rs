@@ -174,7 +174,7 @@ async fn what_the_nodes_remember_that_answer_is_told_as_one() {
     );
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_node_that_says_nothing_is_not_waited_for_long() {
     let silent = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = format!("http://{}", silent.local_addr().unwrap());
@@ -183,7 +183,7 @@ async fn a_node_that_says_nothing_is_not_waited_for_long() {
         endpoint.map_err(|error| error.to_string())
     };
     let others = InsightPeers::new(1, map(&Fixture::new()), Arc::new(endpoints));
-    let began = Instant::now();
+    let began = tokio::time::Instant::now();
     let answers = others.ask(|mut other| async move { other.noticed(NoticedRequest {}).await });
     assert!(answers.await.is_empty());
     assert!(began.elapsed() < Duration::from_secs(10));
