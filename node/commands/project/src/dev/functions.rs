@@ -251,6 +251,9 @@ mod tests {
         let _watcher = watch(&root, None, changes.clone()).unwrap();
         std::fs::write(root.join("a/index.js"), "1").unwrap();
         std::fs::write(root.join("b/index.js"), "1").unwrap();
+        while changes.names.lock().len() < 2 {
+            tokio::time::sleep(CALM).await;
+        }
         let (names, since) = changes.settled().await;
         assert!(since.elapsed() >= CALM);
         assert_eq!(names, BTreeSet::from(["a".to_owned(), "b".to_owned()]));
