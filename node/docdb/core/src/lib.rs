@@ -82,6 +82,8 @@ mod legacy;
 pub mod limits;
 pub mod manage;
 pub mod memory;
+#[doc(hidden)]
+pub mod merge;
 pub mod moving;
 mod mutant;
 mod near_scan;
