@@ -32,6 +32,8 @@ pub struct Client {
     scope: Arc<Scope>,
     deadline: Duration,
     read_level: ReadLevel,
+    /// The number that the requests of one operation share.
+    operation: Option<u64>,
 }
 
 /// State shared across environments.
@@ -250,6 +252,7 @@ impl Client {
             scope,
             deadline,
             read_level: ReadLevel::Linearizable,
+            operation: None,
         }
     }
 
@@ -274,6 +277,14 @@ impl Client {
     pub fn with_deadline(&self, deadline: Duration) -> Self {
         Self {
             deadline,
+            ..self.clone()
+        }
+    }
+
+    /// A handle whose writes are one operation in the history of their collection, so that they can be undone together.
+    pub fn with_new_operation(&self) -> Self {
+        Self {
+            operation: Some(self.core.requests.fetch_add(1, Ordering::Relaxed)),
             ..self.clone()
         }
     }
@@ -395,11 +406,15 @@ impl Client {
 
     fn request(&self, op: Op) -> Request {
         let number = self.core.requests.fetch_add(1, Ordering::Relaxed);
+        let prefix = self.core.request_prefix;
         Request {
             env: self.scope.env.clone(),
             read_level: self.read_level.into(),
             has_other_nodes: self.core.endpoints.len() > 1,
-            request_id: format!("{:08x}-{number:x}", self.core.request_prefix),
+            request_id: match self.operation {
+                Some(operation) => format!("{prefix:08x}-{operation:x}#{number:x}"),
+                None => format!("{prefix:08x}-{number:x}"),
+            },
             op: Some(op),
             ..Request::default()
         }

@@ -15,6 +15,7 @@ use yunbase_api::data_service::DataService;
 use yunbase_api::doctor::{DoctorService, echo};
 use yunbase_api::file_links::FileLinkService;
 use yunbase_api::forms::FormService;
+use yunbase_api::history::HistoryService;
 use yunbase_api::insight::service::InsightService;
 use yunbase_api::personal_data::PersonalDataService;
 use yunbase_api::routes::GrpcServices;
@@ -237,6 +238,11 @@ fn routes(
         authenticator: authenticator.clone(),
         timeout: node.config.request_timeout,
     };
+    let history = HistoryService {
+        documents: services.documents.clone(),
+        map: node.map.clone(),
+        authenticator: authenticator.clone(),
+    };
     let space = SpaceService {
         recorder: node.router.recorder().clone(),
         others: InsightPeers::new(
@@ -266,6 +272,7 @@ fn routes(
                 .merge(visits)
                 .merge(addresses)
                 .merge(scans)
+                .merge(history.into_routes())
                 .merge(forms.into_routes())
                 .merge(traces.into_routes())
                 .merge(space.into_routes())

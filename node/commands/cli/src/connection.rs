@@ -13,6 +13,7 @@ use yunbase_client::proto::operators_client::OperatorsClient;
 use yunbase_client::proto::wechat_client::WechatClient;
 use yunbase_proto::code_senders_client::CodeSendersClient;
 use yunbase_proto::forms_client::FormsClient;
+use yunbase_proto::history_client::HistoryClient;
 use yunbase_proto::message_push_client::MessagePushClient;
 use yunbase_proto::payments_client::PaymentsClient;
 use yunbase_proto::personal_data_client::PersonalDataClient;
@@ -225,6 +226,13 @@ calls! {
 calls! {
     Connection, pub(crate), Status, "UserAddresses", UserAddressesClient, yunbase_proto;
     list_user_contacts("ListUserContacts"): ListUserContactsRequest => ListUserContactsResponse;
+}
+
+calls! {
+    Connection, pub(crate), Status, "History", HistoryClient, yunbase_proto;
+    list_operations("ListOperations"): ListOperationsRequest => ListOperationsResponse;
+    list_document_changes("ListDocumentChanges"): ListDocumentChangesRequest => ListDocumentChangesResponse;
+    undo("Undo"): UndoRequest => UndoResponse;
 }
 
 calls! {

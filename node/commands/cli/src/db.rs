@@ -2,7 +2,9 @@
 
 mod collections;
 mod dropped;
+mod history;
 mod indexes;
+mod undo;
 
 use std::io::IsTerminal;
 use std::path::PathBuf;
@@ -26,7 +28,9 @@ use crate::operators::note;
 use crate::output::{Format, OutputArgs, would};
 use crate::trials::RunArgs;
 use collections::CollectionVerb;
+use history::HistoryArgs;
 use indexes::IndexVerb;
+use undo::UndoArgs;
 
 /// Largest text that is read as documents of `db insert`; larger ones are imported.
 const INSERT_BYTES_MAX: u64 = 32 << 20;
@@ -72,6 +76,10 @@ enum Verb {
     Run(RunArgs),
     /// Show the execution plan of a query, and the indexes that it lacks
     Explain(FindArgs),
+    /// Show who changed a collection or a document, and how
+    History(HistoryArgs),
+    /// Revert chosen changes, and keep all other writes
+    Undo(Box<UndoArgs>),
     /// Manage the indexes of a collection
     #[command(subcommand)]
     Index(IndexVerb),
@@ -219,6 +227,15 @@ impl DbCommand {
                     session.shared.dry_run,
                 )
                 .await
+            }
+            Verb::History(args) => {
+                (session.shared.output).printed(args.run(&session.target).await?)
+            }
+            Verb::Undo(args) => {
+                let Shared {
+                    output, dry_run, ..
+                } = session.shared;
+                args.run(&session.target, output, dry_run).await
             }
             Verb::Index(verb) => session.index(verb).await,
             Verb::Collection(verb) => session.collections(verb).await,

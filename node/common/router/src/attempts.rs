@@ -143,7 +143,7 @@ impl Router {
             env: env.to_owned(),
             group: group.0,
             body,
-            key_id: crate::requester::current().forwarded(),
+            key_id: self.forwarded_key(),
             session: session.map(|name| (name.session, name.sequence)),
             remaining_ms: 0,
             request_id: request_id.to_owned(),

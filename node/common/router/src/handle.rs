@@ -5,12 +5,12 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use yunbase_base::call::{Call, CallFuture, Caller, Execute, Failure};
-use yunbase_base::transact::{Transact, TransactionCall};
+use yunbase_base::transact::{Step, Transact, TransactionCall};
 
 use crate::forward::Leader;
 use crate::forward::codec::{ForwardRequest, ForwardResponse};
 use crate::requester::Requester;
-use crate::{Contact, Router};
+use crate::{Contact, Router, author};
 
 /// A shared router.
 #[derive(Clone)]
@@ -20,7 +20,12 @@ impl Execute for RouterHandle {
     fn execute(&self, call: Call) -> CallFuture {
         let router = self.0.clone();
         let requester = Requester::of(&router, &call.caller);
-        Box::pin(requester.scope(async move { router.run(call).await }))
+        let author = match call.op.is_read() {
+            true => None,
+            false => router.author_of(&call.caller, &call.request_id, call.session),
+        };
+        let run = requester.scope(async move { router.run(call).await });
+        Box::pin(author::scope(author, run))
     }
 }
 
@@ -32,7 +37,12 @@ impl Transact for RouterHandle {
     fn step(&self, call: TransactionCall) -> CallFuture {
         let router = self.0.clone();
         let requester = Requester::of(&router, &call.caller);
-        Box::pin(requester.scope(async move { router.transact(call).await }))
+        let author = match call.step {
+            Step::Commit => router.author_of(&call.caller, &call.request_id, None),
+            Step::Run(_) | Step::Abort => None,
+        };
+        let run = requester.scope(async move { router.transact(call).await });
+        Box::pin(author::scope(author, run))
     }
 }
 
@@ -65,11 +75,13 @@ impl OpenSessions for RouterHandle {
 impl Leader for RouterHandle {
     fn lead(
         &self,
-        request: ForwardRequest,
+        mut request: ForwardRequest,
     ) -> Pin<Box<dyn Future<Output = ForwardResponse> + Send>> {
         let router = self.0.clone();
+        let author = author::of_forwarded(&mut request);
         let requester = Requester::of_forwarded(&request);
-        Box::pin(requester.scope(async move { router.lead(request).await }))
+        let run = requester.scope(async move { router.lead(request).await });
+        Box::pin(author::scope(author, run))
     }
 }
 

@@ -58,7 +58,8 @@ impl GroupLog for GroupRuntime {
         count_max: usize,
         bytes_max: usize,
     ) -> Result<Changes, ChangesError> {
-        let mut found = self.database().changes(after, count_max, bytes_max)?;
+        let mut found =
+            (self.database()).changes_for_triggers(None, after, count_max, bytes_max)?;
         if mutant::has("skip-change") {
             // Chosen by log position, so that a second read misses the same changes.
             found

@@ -8,6 +8,7 @@
 //! a client protocol: it receives an authenticated [`Call`].
 
 mod attempts;
+mod author;
 mod confirmations;
 mod contact;
 mod cursors;

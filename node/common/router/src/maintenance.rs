@@ -13,7 +13,7 @@ use yunbase_docdb_core::manage::Management;
 
 use futures::future::BoxFuture;
 use tokio::sync::watch;
-use yunbase_consensus::{Admission, LogEngine, Role};
+use yunbase_consensus::{Admission, DiskRoom, LogEngine, Role};
 use yunbase_insight::space::Room;
 
 use crate::Router;
@@ -25,6 +25,8 @@ const STEP_TIMEOUT: Duration = Duration::from_secs(10);
 /// Pause between looks for expired documents. Each look takes at most one step of each time-to-live index, so this is
 /// also the pace at which a backlog is worked off.
 const EXPIRY_PAUSE: Duration = Duration::from_secs(1);
+/// Looks for expired documents between two looks at the histories. Each of those reads a record of every collection.
+const HISTORY_TURNS: usize = 10;
 /// How long one look builds indexes, before other groups have their turn.
 const BUILD_TURN: Duration = Duration::from_millis(500);
 /// Steps of one build that are under way at once: while one is applied, the next is replicated.
@@ -82,6 +84,7 @@ pub fn run_with(
                     }
                     if expires {
                         expire_documents(&group, &router.map, retention.now_unix_ms(), turn).await;
+                        trim_histories(&group, retention.now_unix_ms(), turn).await;
                     }
                 }
             }
@@ -177,6 +180,22 @@ async fn expire_documents(group: &GroupRuntime, map: &SharedMap, at_ms: i64, tur
     propose(group, "removal of expired documents", pending).await;
     let pending = group.database().pending_purges(at_ms);
     propose(group, "removal of dropped collections", pending).await;
+}
+
+/// Shortens the histories of collections: now and then, and at every look while the disk is short.
+async fn trim_histories(group: &GroupRuntime, at_ms: i64, turn: usize) {
+    let is_short = group.group().disk_room() != DiskRoom::Enough
+        || group.group().update_admission() != Admission::All;
+    if !is_short && !turn.is_multiple_of(HISTORY_TURNS) {
+        return;
+    }
+    let until = Instant::now() + BUILD_TURN;
+    loop {
+        let pending = group.database().pending_history_trims(at_ms, is_short);
+        if !propose(group, "shortening of a history", pending).await || Instant::now() >= until {
+            return;
+        }
+    }
 }
 
 /// Records the cluster's feature level in the group's own log, so that every replica changes its behavior at the same entry.

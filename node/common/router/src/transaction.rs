@@ -69,7 +69,7 @@ impl Router {
                     step: call.step,
                 },
             },
-            key_id: crate::requester::current().forwarded(),
+            key_id: self.forwarded_key(),
             session: None,
             remaining_ms: u64::try_from(left.as_millis()).unwrap_or(u64::MAX),
             request_id: call.request_id,

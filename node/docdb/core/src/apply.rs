@@ -26,7 +26,8 @@ use crate::state::State;
 use crate::validator::Validator;
 use crate::write::{Failure, Writer};
 use crate::{
-    change, definition, expiry, index_build, legacy, manage, owner_index, total, transaction,
+    change, definition, expiry, history, index_build, legacy, manage, owner_index, total,
+    transaction,
 };
 
 /// What the operation of one command needs to know about its place.
@@ -65,6 +66,8 @@ pub(crate) fn command(
             error.message
         ))
     })?;
+    let (command, author) = command.split_author();
+    state.author = author;
     let _shared = WorkScope::of_command(command.op.whole_documents());
     let _semantics = legacy::Scope::of_level(state.level());
     state.tick(command.now_ms);
@@ -279,6 +282,10 @@ fn execute(
             transaction::commit_checked(state, draft, place, env, checked)
         }
         WriteOp::Guarded { .. } => Err(Error::internal("access guards cannot be nested").into()),
+        WriteOp::Authored { .. } => Err(Error::internal("authors cannot be nested").into()),
+        WriteOp::History { collection, step } => {
+            history::execute(state, draft, place, (env, collection), step)
+        }
         WriteOp::Expire {
             collection,
             index,
@@ -380,6 +387,7 @@ fn create_collection(
     let id = CollectionId(state.new_id());
     let mut collection = Collection::new(id, env, name, place.now_ms);
     owner_index::add_to_new(state, &mut collection)?;
+    history::begin(state, draft, &collection, place.now_ms)?;
     state.put_collection(draft, collection)?;
     let change = ChangeRef::new(ChangeKind::CreateCollection, env, name, place.now_ms);
     state.log_change_ref(draft, place.log_index, &change)?;
@@ -389,6 +397,9 @@ fn create_collection(
 /// Ids are never reused, so deleting the key ranges at once is all there is to it, however large they are.
 pub(crate) fn delete_collection(state: &mut State, draft: &mut Draft<'_>, collection: &Collection) {
     draft.delete_range(Family::Docs, keys::documents(collection.id));
+    if state.level() >= history::LEVEL {
+        history::delete(draft, collection.id);
+    }
     for index in &collection.indexes {
         draft.delete_range(Family::Index, keys::index_entries(index.id));
     }

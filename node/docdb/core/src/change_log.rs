@@ -113,7 +113,34 @@ impl<'a> ChangeRef<'a> {
     }
 
     pub(crate) fn encode(&self) -> StorageResult<Vec<u8>> {
-        codec::encode_record(Magic::Change, self)
+        self.encode_for(true)
+    }
+
+    pub(crate) fn encode_for(&self, runs_triggers: bool) -> StorageResult<Vec<u8>> {
+        encode(self, runs_triggers)
+    }
+}
+
+/// The version of the record of a change that triggers skip. Its body is the same. From feature level 5.
+const WITHOUT_TRIGGERS: u8 = 2;
+
+/// The record of a [`Change`] or a [`ChangeRef`].
+pub(crate) fn encode(change: &impl Serialize, runs_triggers: bool) -> StorageResult<Vec<u8>> {
+    match runs_triggers {
+        true => codec::encode_record(Magic::Change, change),
+        false => codec::encode_record_as(Magic::Change, WITHOUT_TRIGGERS, change),
+    }
+}
+
+/// Whether triggers see the change in this record.
+pub(crate) fn runs_triggers(record: &[u8]) -> bool {
+    codec::record_version(record) != Some(WITHOUT_TRIGGERS)
+}
+
+pub(crate) fn decode(record: &[u8]) -> StorageResult<Change> {
+    match runs_triggers(record) {
+        true => codec::decode_record(Magic::Change, record),
+        false => codec::decode_record_as(Magic::Change, WITHOUT_TRIGGERS, record),
     }
 }
 
@@ -313,10 +340,7 @@ pub(crate) fn read_page(
         }
         let position = keys::change_position(cursor.key())
             .ok_or_else(|| StorageError::corrupt("a change log key has an invalid length"))?;
-        read.changes.push((
-            position,
-            codec::decode_record(Magic::Change, cursor.value())?,
-        ));
+        read.changes.push((position, decode(cursor.value())?));
         read.next = position;
     }
     Ok(read)

@@ -5,8 +5,8 @@
 //! are never reordered or removed.
 
 use bincode::Options as _;
-use serde::Serialize;
 use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
 
 use crate::kv::{StorageError, StorageResult};
 use crate::limits::COMMAND_BYTES_MAX;
@@ -28,6 +28,9 @@ pub(crate) enum Magic {
     Level = 0xcb,
     Residence = 0xcc,
     PositionOffset = 0xcd,
+    HistoryHeader = 0xce,
+    HistoryBatch = 0xcf,
+    HistoryRevision = 0xd0,
 }
 
 /// The version of structures that have only one so far.
@@ -79,10 +82,10 @@ pub(crate) fn decode<T: DeserializeOwned>(magic: Magic, bytes: &[u8]) -> Result<
     decode_as(magic, VERSION, bytes)
 }
 
-fn decode_as<T: DeserializeOwned>(
+fn decode_as<'a, T: Deserialize<'a>>(
     magic: Magic,
     wanted: u8,
-    bytes: &[u8],
+    bytes: &'a [u8],
 ) -> Result<T, DecodeError> {
     match bytes {
         [kind, version, body @ ..] if *kind == magic as u8 && *version == wanted => options()
@@ -104,6 +107,15 @@ pub(crate) fn encode_record<T: Serialize>(magic: Magic, value: &T) -> StorageRes
 /// Reads a record of our own making; failure means a damaged store.
 pub(crate) fn decode_record<T: DeserializeOwned>(magic: Magic, bytes: &[u8]) -> StorageResult<T> {
     decode_record_as(magic, VERSION, bytes)
+}
+
+/// Like [`decode_record`], for a record that borrows its text and bytes.
+pub(crate) fn decode_borrowed<'a, T: Deserialize<'a>>(
+    magic: Magic,
+    bytes: &'a [u8],
+) -> StorageResult<T> {
+    decode_as(magic, VERSION, bytes)
+        .map_err(|error| StorageError::Corrupt(format!("{magic:?} record: {error}")))
 }
 
 /// The version of a record; `None` when there is not even a header.

@@ -12,6 +12,7 @@ use serde_bytes::ByteBuf;
 use crate::codec::{self, Magic};
 use crate::error::{Error, Result};
 use crate::guard::Guard;
+use crate::history::{self, Author};
 use crate::keys::{CollectionId, IndexId, Position};
 use crate::op::{IndexOptions, IndexSpec, OpReply, ValidationLevel};
 use crate::raw_bson;
@@ -44,6 +45,14 @@ impl Command {
                 format!("the request cannot be replicated: {problem}"),
             )
         })
+    }
+
+    /// The command without [`WriteOp::Authored`], and the author.
+    pub(crate) fn split_author(self) -> (Self, Option<Author>) {
+        match self.op {
+            WriteOp::Authored { author, op } => (Self { op: *op, ..self }, Some(author)),
+            _ => (self, None),
+        }
     }
 
     pub(crate) fn decode(bytes: &[u8]) -> Result<Self> {
@@ -153,6 +162,16 @@ pub(crate) enum WriteOp {
         collection: String,
         step: crate::automatic::Step,
     },
+    /// A write with its author, for the history. Always outermost. From feature level 5.
+    Authored {
+        author: Author,
+        op: Box<WriteOp>,
+    },
+    /// An undo, or a deletion from a collection's history. From feature level 5.
+    History {
+        collection: String,
+        step: history::Step,
+    },
 }
 
 impl WriteOp {
@@ -168,6 +187,10 @@ impl WriteOp {
     pub(crate) fn whole_documents(&self) -> usize {
         match self {
             Self::Guarded { op, .. } => op.whole_documents(),
+            Self::History {
+                step: history::Step::Undo { candidates, .. },
+                ..
+            } => candidates.len(),
             Self::Insert { documents, .. } => documents.len(),
             Self::Commit(transaction) => transaction.writes.len(),
             Self::CommitChecked(checked) => checked.transaction.writes.len(),

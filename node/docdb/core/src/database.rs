@@ -34,7 +34,7 @@ use crate::query::Budget;
 use crate::read::Snapshot;
 use crate::state::{Counters, State};
 use crate::total::TotalState;
-use crate::{apply, expiry, manage, mutant, point_read};
+use crate::{apply, expiry, history, manage, mutant, point_read};
 
 /// A hash of all content, and the `progress` that it belongs to.
 pub type ContentAt = ([u8; 32], Option<Vec<u8>>);
@@ -101,7 +101,7 @@ const CATCHING_UP_MIN: usize = 64;
 
 /// For a deliberate bug: a write to one document that the session's memory does not recognize any more.
 fn without_session(payload: &[u8]) -> Option<Vec<u8>> {
-    let mut command = Command::decode(payload).ok()?;
+    let (mut command, _) = Command::decode(payload).ok()?.split_author();
     command.session = None;
     match command.op {
         WriteOp::WriteOne(_) => command.encode().ok(),
@@ -466,6 +466,14 @@ impl Database {
     pub fn pending_purges(&self, now_ms: i64) -> Result<Vec<Vec<u8>>> {
         let catalog = self.catalog();
         manage::pending_purges(&catalog, now_ms, EXPIRY_STEPS_MAX)
+    }
+
+    /// Commands that keep the histories of collections within their budget, or clear the large ones on a short disk.
+    #[doc(hidden)]
+    pub fn pending_history_trims(&self, now_ms: i64, is_disk_short: bool) -> Result<Vec<Vec<u8>>> {
+        self.with_snapshot(&Budget::new(&|| false), now_ms, |snapshot| {
+            history::pending_trims(snapshot, is_disk_short)
+        })
     }
 
     /// A command that shortens the change log ahead of its retention, by changes up to `up_to` that were made until

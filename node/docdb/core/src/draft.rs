@@ -91,14 +91,24 @@ impl<'s> Draft<'s> {
 
     /// Takes back all single changes since the savepoint.
     pub(crate) fn rollback(&mut self) {
-        while let Some((family, key, earlier)) = self.undo.pop() {
+        self.rollback_to(0);
+        self.undo_keys.clear();
+    }
+
+    /// The present point within a command, for [`Self::rollback_to`].
+    pub(crate) fn mark(&self) -> usize {
+        self.undo.len()
+    }
+
+    /// Takes back the single changes since `mark`. No range may have been deleted since.
+    pub(crate) fn rollback_to(&mut self, mark: usize) {
+        for (family, key, earlier) in self.undo.drain(mark..).rev() {
             let key = &self.undo_keys[key];
             match earlier {
                 Some(value) => self.batch.changes[family as usize].insert(key.to_vec(), value),
                 None => self.batch.changes[family as usize].remove(key),
             };
         }
-        self.undo_keys.clear();
     }
 
     /// The first entries of `range`, up to `count_max` entries and, but for the first, `bytes_max` bytes.

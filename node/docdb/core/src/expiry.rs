@@ -13,6 +13,7 @@ use crate::catalog::{Collection, Index};
 use crate::command::{Command, WriteOp};
 use crate::draft::Draft;
 use crate::error::{Error, Result};
+use crate::history::Author;
 use crate::index_entries;
 use crate::keys::{self, CollectionId, IndexId};
 use crate::kv::{Direction, Family, KeyRange};
@@ -175,6 +176,7 @@ pub(crate) fn step(
         return nothing;
     };
     let expired_to = expired_to(place.now_ms, seconds);
+    state.author = Some(Author::of_background("ttl", place.now_ms));
     let mut writer = Writer::new(draft, state, &collection, place.now_ms);
     let mut removed = 0;
     for id in ids {

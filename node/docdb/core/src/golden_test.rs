@@ -247,6 +247,18 @@ fn write_operations() {
                 names: vec![name()],
             },
         },
+        WriteOp::Authored {
+            author: crate::history::Author {
+                operation: 1,
+                origin: "o".into(),
+                on_behalf: "u".into(),
+            },
+            op: Box::new(WriteOp::OpenSession),
+        },
+        WriteOp::History {
+            collection: name(),
+            step: crate::history::Step::Trim { before_ms: 2 },
+        },
     ];
     check(&variants, include_str!("golden/write_op.txt"));
 }

@@ -8,6 +8,7 @@
 //! | docs    | `[collection u64][_id]` | the document |
 //! | index   | `[index u64][field]...[_id]` | empty |
 //! | index, unique | `[index u64][field]...` | the encoded `_id` |
+//! | index, history | `[collection u64]...` | see `history/layout.rs` |
 //! | changes | `[log index u64][op u32]` | the change |
 //! | meta    | `[kind u8]...` | a versioned record |
 //!

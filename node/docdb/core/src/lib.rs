@@ -21,6 +21,7 @@
 //! | writes: on the leader, in the log, on every replica | `write_plan`, `dry_run`, `command`, `apply`, `change`, `write`, `validator`, `draft`, `partial_apply` |
 //! | what requests of end users are held to | `guard` |
 //! | what exists, what is remembered | `catalog`, `state`, `session`, `change_log` |
+//! | who changed what, and undoing it | `history`, `merge` |
 //! | feature level, dropped collections, restores | `manage`, `legacy`, `definition` |
 //! | indexes | `index_options`, `index_entries`, `index_build`, `owner_index`, `automatic`, `advice`, `text`, `expiry` |
 //! | queries | `query`, `query_check`, `planner`, `scan`, `executor`, `near_scan`, `sample`, `explain`, `reader` |
@@ -72,6 +73,8 @@ pub mod expr;
 pub mod filter;
 mod geo;
 mod guard;
+#[doc(hidden)]
+pub mod history;
 mod index_build;
 mod index_entries;
 mod index_options;

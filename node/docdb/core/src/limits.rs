@@ -242,6 +242,21 @@ pub const CHANGE_LOG_BYTES_MAX: u64 = 256 * 1024 * 1024;
 /// Age of changes that a group keeps.
 pub const CHANGE_LOG_AGE_MS_MAX: i64 = 24 * 60 * 60 * 1000;
 
+/// How long a change stays in its collection's history: a mistake before a holiday is found after it.
+#[doc(hidden)]
+pub const HISTORY_LIFE_MS: i64 = 7 * 24 * 60 * 60 * 1000;
+/// Bytes of history that a group keeps: some 8,000,000 updates, or the removal of 3,000,000 documents of 1 KiB.
+pub(crate) const HISTORY_BYTES_MAX: u64 = if cfg!(test) { 1 << 20 } else { 4 << 30 };
+/// Most fields that an operation lists.
+pub(crate) const HISTORY_FIELDS_MAX: usize = 64;
+/// Records of a history after which a read ends its page: some 20 ms.
+pub(crate) const HISTORY_PAGE_RECORDS_MAX: u64 = if cfg!(test) { 40 } else { 20_000 };
+/// Bytes of one page of a document's changes; one change may always be taken.
+pub(crate) const HISTORY_PAGE_BYTES_MAX: usize = 1024 * 1024;
+/// Most changes of one document that an undo reverts at once, because one apply reads them all.
+pub(crate) const UNDO_CHANGES_MAX: usize = 10_000;
+/// Most bytes of those changes: both parts of one change of the largest document, and room.
+pub(crate) const UNDO_CHANGE_BYTES_MAX: usize = COMMAND_BYTES_MAX;
 /// Documents that one read may examine, unless its budget says otherwise.
 pub const READ_DOCUMENTS_EXAMINED_MAX: u64 = 1_000_000;
 

@@ -16,6 +16,7 @@ use crate::codec::{self, Magic};
 use crate::command::{Command, WriteOp};
 use crate::draft::Draft;
 use crate::error::{Error, Result};
+use crate::history;
 use crate::kv::StorageResult;
 use crate::limits::{DROPPED_LIFE_MS, DROPPED_PER_ENV_MAX};
 use crate::moving::{self, MoveStep};
@@ -27,7 +28,8 @@ use crate::write::Failure;
 /// The highest feature level that this release applies. Level 0 is the behavior of release 0.1.0. From level 1, dropped
 /// collections are retained, definitions are written to the change log, collections have an index on `_openid`, text
 /// indexes exist, and writes use the corrected query semantics. From level 2, new text indexes separate letters from
-/// digits, and writes sort place names by their own readings. From level 4, automatic indexes exist.
+/// digits, and writes sort place names by their own readings. From level 4, automatic indexes exist. From level 5,
+/// the collections of apps have a history.
 /// Levels 2 to 5 also enable formats outside the database.
 pub const LEVEL: u32 = 5;
 
@@ -197,7 +199,10 @@ pub(crate) fn execute(
         Management::Move { epoch, step } => {
             return moving::execute(state, draft, place, env, (*epoch, step));
         }
-        Management::RaiseLevel(level) => state.raise_level(draft, *level)?,
+        Management::RaiseLevel(level) => {
+            state.raise_level(draft, *level)?;
+            history::begin_all(state, draft, place.now_ms)?;
+        }
         Management::Check => state.is_check_due = true,
         Management::IndexOwners(name) => owner_index::add_to_existing(state, draft, env, name)?,
         Management::Replace { from, to } => {
@@ -316,6 +321,9 @@ fn introduce(
     (env, name): (&str, &str),
 ) -> StorageResult<()> {
     relocate(state, draft, collection, (env, name))?;
+    if let Some(introduced) = state.catalog.get(env, name) {
+        history::begin(state, draft, introduced, place.now_ms)?;
+    }
     let to = rawdoc! { "to": name };
     let change = ChangeRef::new(ChangeKind::RenameCollection, env, name, place.now_ms);
     state.log_change_ref(draft, place.log_index, &change.images(None, Some(&to)))

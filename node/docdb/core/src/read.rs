@@ -10,6 +10,7 @@ use crate::error::{Error, Result};
 use crate::executor;
 use crate::explain;
 use crate::guard::{self, Guard, Joined, denied};
+use crate::history;
 use crate::index_options;
 use crate::kv::View;
 use crate::op::{FindOp, Op, OpReply};
@@ -33,6 +34,9 @@ impl<'a> Snapshot<'a> {
     pub(crate) fn read(&self, env: &str, op: &Op) -> Result<OpReply> {
         self.catalog.residences.check(env)?;
         match op {
+            Op::Find { collection, find } if collection == history::REQUESTS => {
+                history::read(self, env, find)
+            }
             Op::Find { collection, find } => {
                 let collection = self.catalog.require(env, collection)?;
                 self.find(collection, &self.query(find)?)

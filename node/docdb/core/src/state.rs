@@ -14,6 +14,7 @@ use crate::change_log::{ChangeLog, ChangeRef, Retention};
 use crate::codec::{self, Magic};
 use crate::database::AppliedEffects;
 use crate::draft::Draft;
+use crate::history::Author;
 use crate::keys::{self, CollectionId, Position};
 use crate::kv::{Direction, Family, StorageError, StorageResult, View};
 use crate::moving::residence::Residence;
@@ -109,6 +110,8 @@ pub(crate) struct State {
     pub(crate) partial_apply: Option<PartialApply>,
     /// For operators; not in the store.
     pub(crate) effects: AppliedEffects,
+    /// Of the current command, if it names one.
+    pub(crate) author: Option<Author>,
     level: u32,
     /// Added to log indexes to give change positions.
     position_offset: u64,
@@ -144,6 +147,7 @@ impl State {
             retention,
             partial_apply: PartialApply::load(view)?,
             effects: AppliedEffects::default(),
+            author: None,
             saved_counters: counters.clone(),
             counters,
             tallies,

@@ -6,6 +6,7 @@ use bson::RawDocumentBuf;
 
 use crate::automatic::Step;
 use crate::command::{Change, Command, Target, WriteOp};
+use crate::history;
 use crate::manage::{self, Management};
 use crate::moving::MoveStep;
 use crate::transaction::Transaction;
@@ -98,6 +99,11 @@ fn of_op(env: &str, op: &WriteOp) -> Urgency {
             }
         }
         WriteOp::Manage(management) => of_management(management),
+        WriteOp::Authored { op, .. } => of_op(env, op),
+        WriteOp::History { step, .. } => match step {
+            history::Step::Undo { .. } => Urgency::Ordinary,
+            _ => Urgency::Owner,
+        },
         WriteOp::Automatic {
             step: Step::Retire { .. },
             ..

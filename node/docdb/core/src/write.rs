@@ -1,5 +1,5 @@
 //! Changes to single documents inside an apply: the document, its index entries, its place in the
-//! change log, the collection's tally.
+//! change log and the history, the collection's tally.
 //!
 //! A `Writer` lives for one command on one collection. What it does to the draft can be rolled back;
 //! what it would do to the state in memory is only gathered, and carried out by `commit`.
@@ -13,6 +13,7 @@ use crate::catalog::Collection;
 use crate::change_log::{ChangeKind, ChangeRef};
 use crate::draft::Draft;
 use crate::error::{Error, ErrorCode, Result};
+use crate::history::Recorder;
 use crate::index_entries::{self, Entries};
 use crate::kv::{Family, StorageError, StorageResult};
 use crate::limits::{COMMAND_WRITTEN_BYTES_MAX, DOCUMENT_BYTES_MAX, ID_BYTES_MAX};
@@ -59,6 +60,9 @@ pub(crate) struct Writer<'a, 's> {
     multikey: Vec<(usize, usize)>,
     /// Documents stored although they break the collection's schema.
     warnings: u64,
+    history: Option<Recorder>,
+    /// Whether change triggers see the changes.
+    pub(crate) runs_triggers: bool,
 }
 
 impl<'a, 's> Writer<'a, 's> {
@@ -78,7 +82,22 @@ impl<'a, 's> Writer<'a, 's> {
             automatic_bytes: 0,
             multikey: Vec::new(),
             warnings: 0,
+            history: Recorder::of(state, collection, now_ms),
+            runs_triggers: true,
         }
+    }
+
+    /// Runs `write`, which changes at most one document. If that is refused, the command can go on without it.
+    pub(crate) fn attempt<T>(
+        &mut self,
+        write: impl FnOnce(&mut Self) -> Result<T, Failure>,
+    ) -> Result<T, Failure> {
+        // The change log and the history come last in a change, and only if it is accepted.
+        let (mark, tally, warnings) = (self.draft.mark(), self.tally, self.warnings);
+        write(self).inspect_err(|_| {
+            self.draft.rollback_to(mark);
+            (self.tally, self.warnings) = (tally, warnings);
+        })
     }
 
     /// Goes on with a command that has written so much in other collections.
@@ -150,7 +169,7 @@ impl<'a, 's> Writer<'a, 's> {
         self.tally.total += self.share(&id, document)?;
         self.tally.documents += 1;
         self.tally.bytes += document.as_bytes().len() as u64;
-        self.log(ChangeKind::Insert, None, Some(document))?;
+        self.log(ChangeKind::Insert, &id, None, Some(document))?;
         Ok(())
     }
 
@@ -181,7 +200,7 @@ impl<'a, 's> Writer<'a, 's> {
             .bytes
             .saturating_sub(before.as_bytes().len() as u64)
             + after.as_bytes().len() as u64;
-        self.log(kind, Some(before), Some(after))?;
+        self.log(kind, id, Some(before), Some(after))?;
         Ok(())
     }
 
@@ -196,7 +215,7 @@ impl<'a, 's> Writer<'a, 's> {
             .tally
             .bytes
             .saturating_sub(before.as_bytes().len() as u64);
-        self.log(ChangeKind::Remove, Some(before), None)?;
+        self.log(ChangeKind::Remove, id, Some(before), None)?;
         Ok(())
     }
 
@@ -247,6 +266,7 @@ impl<'a, 's> Writer<'a, 's> {
             changes: self.changes,
             multikey: self.multikey,
             warnings: self.warnings,
+            history: self.history,
         };
         (effects, self.draft)
     }
@@ -368,6 +388,7 @@ impl<'a, 's> Writer<'a, 's> {
     fn log(
         &mut self,
         kind: ChangeKind,
+        id: &[u8],
         before: Option<&RawDocument>,
         after: Option<&RawDocument>,
     ) -> Result<(), Failure> {
@@ -384,8 +405,11 @@ impl<'a, 's> Writer<'a, 's> {
         .images(before, after);
         // The last two digits of the clock stand for a change of leader, which is not known here.
         if !mutant::has("drop-change-event") || self.now_ms % 100 != 0 {
-            let change = change.encode()?;
+            let change = change.encode_for(self.runs_triggers)?;
             self.count_written(change.len())?;
+            if let Some(history) = &mut self.history {
+                history.add(id, before, after)?;
+            }
             self.changes.push(change);
         }
         Ok(())
@@ -399,6 +423,7 @@ pub(crate) struct Effects {
     changes: Vec<Vec<u8>>,
     multikey: Vec<(usize, usize)>,
     warnings: u64,
+    history: Option<Recorder>,
 }
 
 impl Effects {
@@ -419,6 +444,9 @@ impl Effects {
                 collection.indexes[index].multikey[field] = true;
             }
             state.put_collection(draft, collection)?;
+        }
+        if let Some(history) = self.history {
+            history.commit(draft, self.collection.id, state.author.as_ref())?;
         }
         for change in self.changes {
             state.log_change(draft, log_index, change)?;

@@ -26,6 +26,7 @@ use crate::error::{Error, ErrorCode, Result};
 use crate::executor;
 use crate::filter::{Filter, FilterContext};
 use crate::guard::Guard;
+use crate::history::{self, Author};
 use crate::index_options;
 use crate::legacy;
 use crate::limits::{
@@ -75,6 +76,7 @@ pub struct WritePlan {
     work: Work,
     /// What the write is held to.
     guard: Option<Box<Guard>>,
+    author: Option<Author>,
     replans: u32,
     outcome: Option<OpReply>,
     examined: Examined,
@@ -140,6 +142,7 @@ impl WritePlan {
             session,
             work: work(op)?,
             guard,
+            author: None,
             replans: 0,
             outcome: None,
             examined: Examined::default(),
@@ -151,6 +154,14 @@ impl WritePlan {
     #[must_use]
     pub fn with_documents_examined_max(mut self, documents: u64) -> Self {
         self.documents_examined_max = documents;
+        self
+    }
+
+    /// Names who writes, for the history.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_author(mut self, author: Option<Author>) -> Self {
+        self.author = author;
         self
     }
 
@@ -228,6 +239,17 @@ impl WritePlan {
                 op: Box::new(op?),
             },
             None => op?,
+        };
+        let op = match self
+            .author
+            .as_ref()
+            .filter(|_| database.level() >= history::LEVEL)
+        {
+            Some(author) => WriteOp::Authored {
+                author: author.clone(),
+                op: Box::new(op),
+            },
+            None => op,
         };
         Ok(Step::Propose(
             Command {
@@ -380,10 +402,12 @@ fn work(op: Op) -> Result<Work> {
         Op::Insert {
             collection,
             documents,
-        } if collection == COMMANDS => match automatic::command_in(&documents) {
-            Some(command) => command?,
-            None => WriteOp::Manage(Management::from_documents(&documents)?),
-        },
+        } if collection == COMMANDS => {
+            match automatic::command_in(&documents).or_else(|| history::command_in(&documents)) {
+                Some(command) => command?,
+                None => WriteOp::Manage(Management::from_documents(&documents)?),
+            }
+        }
         Op::Insert {
             collection,
             documents,

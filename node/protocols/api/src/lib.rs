@@ -9,6 +9,8 @@ pub mod data_service;
 pub mod doctor;
 pub mod file_links;
 pub mod forms;
+#[doc(hidden)]
+pub mod history;
 pub mod insight;
 #[doc(hidden)]
 pub mod personal_data;

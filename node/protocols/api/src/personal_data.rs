@@ -19,6 +19,7 @@ use yunbase_base::roles::Action;
 use yunbase_base::state::{ERASURES, FEATURE_LEVEL, Subject};
 use yunbase_base::system_store::{Scope, SystemStore, raw};
 use yunbase_cluster::personal_data::{Erasure, Holding, Treatment};
+use yunbase_docdb_core::history;
 use yunbase_faas::record::{CHANGES, ChangeRecord};
 use yunbase_insight::Recorder;
 use yunbase_insight::peers::InsightPeers;
@@ -254,8 +255,17 @@ impl PersonalDataService {
                 .set_disabled(&self.auth_scope(scope)?, uid, true)
                 .await?;
         }
-        for holding in erasure.holdings(store, scope).await? {
-            erasure.apply(store, &holding).await?;
+        let has_history = self.map.lifecycle().level() >= history::LEVEL;
+        // The history names the origin of these writes by the start of the id.
+        let named = Scope {
+            request_id: format!("erasure:{}#{}", erasure.id, scope.request_id),
+            ..scope.clone()
+        };
+        for holding in erasure.holdings(store, &named).await? {
+            match has_history {
+                true => erasure.apply_with_history(store, &holding).await?,
+                false => erasure.apply(store, &holding).await?,
+            }
         }
         erasure.is_done = true;
         save(&erasure).await?;

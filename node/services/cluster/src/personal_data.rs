@@ -3,6 +3,8 @@
 //! The app's documents are those whose `_openid` is the person's. The table of state says which system documents are. Every
 //! step can be repeated.
 
+mod history;
+
 use bson::{Bson, Document, doc};
 use serde::{Deserialize, Serialize};
 use yunbase_base::call::{Failure, ReadLevel, is_system};

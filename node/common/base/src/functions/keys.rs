@@ -70,6 +70,21 @@ struct Payload<T> {
     function: Option<String>,
 }
 
+/// The call that holds a key.
+#[doc(hidden)]
+#[derive(Deserialize)]
+pub struct KeyHolder {
+    /// What the key opens, and for whom.
+    #[serde(flatten)]
+    pub right: Right,
+    /// The request id of the call.
+    #[serde(rename = "c")]
+    pub call_id: Option<String>,
+    /// The function; empty in keys from nodes of an earlier release.
+    #[serde(rename = "f", default)]
+    pub function: String,
+}
+
 /// A key as a function gets it.
 pub struct IssuedKey {
     /// The key id.
@@ -187,6 +202,12 @@ impl FunctionKeys {
         }
         let holder: Holder = serde_json::from_slice(&self.payload(id)?).ok()?;
         Some(holder.f)
+    }
+
+    /// The call that a key was issued for.
+    #[doc(hidden)]
+    pub fn holder_of(&self, id: &str) -> Option<KeyHolder> {
+        serde_json::from_slice(&self.payload(id)?).ok()
     }
 
     /// Whether `id` has the form of a function's key.

@@ -1,5 +1,6 @@
 //! Writes: the leader plans them and proposes them as one or more commands. The state machine detects duplicate commands.
 
+use std::sync::Arc;
 use std::time::Instant;
 
 use yunbase_base::call::{Failure, Retry};
@@ -13,8 +14,8 @@ use yunbase_insight::queries::{CostlyQueries, cause_of_write};
 
 use super::{Attempt, GroupRuntime, WriteRequest, too_late, turn};
 use crate::read_cost::ReadCost;
-use crate::requester;
 use crate::scans::{Job, Profile, Search};
+use crate::{author, requester};
 
 impl GroupRuntime {
     /// Carries out a write: plans it here and proposes it, step by step. `request_id` is what it is remembered by should it be costly
@@ -37,8 +38,11 @@ impl GroupRuntime {
         }
         let documents_examined_max = self.documents_examined_max(&op);
         let profile = Profile::of(&env, &op, ReadCost::of(&op));
+        let author = author::current().map(Arc::unwrap_or_clone);
         let plan = match WritePlan::new(&env, op, Some(session)) {
-            Ok(plan) => Box::new(plan.with_documents_examined_max(documents_examined_max)),
+            Ok(plan) => Box::new(
+                (plan.with_author(author)).with_documents_examined_max(documents_examined_max),
+            ),
             Err(error) => return Attempt::Done(Err(error.into())),
         };
         let has_patterns = plan.has_patterns();

@@ -10,7 +10,7 @@ use super::residence::{History, Status};
 use super::tracker::{self, Tracker};
 use super::{HISTORY, ID_BLOCK, Key, Manifest, MoveStep, Record, Records, history};
 use crate::catalog::Collection;
-use crate::change_log::ChangesError;
+use crate::change_log::{self, ChangesError};
 use crate::codec::{self, Magic};
 use crate::database::Database;
 use crate::error::{Error, Result};
@@ -164,7 +164,8 @@ impl Export {
         };
         let since = snapshot.catalog.residences.of(&self.env).since;
         for (position, change) in page.changes {
-            let value = codec::encode_record(Magic::Change, &change)?;
+            let runs_triggers = history::runs_triggers(snapshot, position, &change)?;
+            let value = change_log::encode(&change, runs_triggers)?;
             if self.history_excess > 0 && position < since {
                 self.history_excess = self.history_excess.saturating_sub(value.len() as u64);
                 self.history.trimmed_to = position;

@@ -265,6 +265,31 @@ fn positions_and_rule_versions_keep_growing() {
 }
 
 #[test]
+fn an_undo_works_after_a_move_and_its_skipped_triggers_stay_skipped() {
+    use crate::history::tests::{Shop, skipping, undo_of, update};
+
+    let first = Shop::with(&documents(3));
+    for operation in [1, 2] {
+        let change = doc! { "$inc": { "n": 1 } };
+        first.write(operation, update(&doc! {}, &change)).unwrap();
+    }
+    let before = first.fixture.database.last_change().unwrap();
+    first.undo(&skipping(undo_of(2))).unwrap();
+    let second = Shop {
+        fixture: empty(),
+        now_ms: first.now_ms.clone(),
+    };
+    relocate(&first.fixture, &second.fixture, 1);
+    let database = &second.fixture.database;
+    let all = database.changes_of(ENV, before, 9, usize::MAX).unwrap();
+    let seen = database.changes_for_triggers(Some(ENV), before, 9, usize::MAX);
+    assert_eq!((all.changes.len(), seen.unwrap().changes.len()), (3, 0));
+    second.undo(&undo_of(1)).unwrap();
+    assert_eq!(second.documents(), documents(3));
+    assert_eq!(entries(&first.fixture, Family::Index), []);
+}
+
+#[test]
 fn the_history_is_trimmed_with_the_log() {
     let retention = Retention {
         bytes_max: 2000,

@@ -89,7 +89,8 @@ pub(super) fn ids<'a>(
             .filter(|index| index.is_maintained());
         indexes
             .map(|index| (Family::Index, index.id.0))
-            .chain([(Family::Docs, collection.id.0)])
+            // A collection has its history in the index family.
+            .chain([Family::Docs, Family::Index].map(|family| (family, collection.id.0)))
     })
 }
 

@@ -6,7 +6,6 @@
 //! apply may look at, it asks the leader to look again.
 
 use crate::change_log::{Change, ChangeKind, ChangesError};
-use crate::codec::{self, Magic};
 use crate::draft::Draft;
 use crate::error::{Error, ErrorCode, Result};
 use crate::filter::{Filter, FilterContext};
@@ -159,7 +158,7 @@ pub(crate) fn check(
     for (key, change) in &entries {
         at = keys::change_position(key)
             .ok_or_else(|| Error::internal("a change log key has an invalid length"))?;
-        let change: Change = codec::decode_record(Magic::Change, change)?;
+        let change: Change = crate::change_log::decode(change)?;
         watch.check(at, &change)?;
         if watch.matches > TRANSACTION_MATCHES_MAX {
             return Err(replan().into());

@@ -1,0 +1,47 @@
+//! Removes a person from the histories of the app's collections, so that no undo brings her data back.
+
+use yunbase_base::call::{Failure, is_system};
+use yunbase_base::system_store::{SystemStore, or_empty};
+use yunbase_docdb_core::history::{Person, Request, Step, Traces, answer};
+
+use super::{Erasure, Holding};
+
+impl Erasure {
+    /// Erases the person from one collection and from its history. Needs the feature level of histories.
+    pub async fn apply_with_history(
+        &self,
+        store: &SystemStore,
+        holding: &Holding,
+    ) -> Result<(), Failure> {
+        loop {
+            self.apply(store, holding).await?;
+            // An undo may have restored a document in between, so the last round must find nothing.
+            if is_system(&holding.name) || !or_empty(self.forget(store, holding).await)? {
+                return Ok(());
+            }
+        }
+    }
+
+    /// Deletes the earlier versions of her documents, and returns whether there were any.
+    async fn forget(&self, store: &SystemStore, holding: &Holding) -> Result<bool, Failure> {
+        let person = Person {
+            ids: [&self.subject.owners[..], &self.subject.uids[..]].concat(),
+            owner_fields: vec!["_openid".to_owned()],
+        };
+        let (scope, name) = (&holding.scope, &holding.stored_name);
+        let (mut from, mut has_found) = (Default::default(), false);
+        loop {
+            let person = person.clone();
+            let find = Request::Traces { person, from }.into_op(name)?;
+            let Traces { documents, next } = answer(&store.run(scope, find).await?)?;
+            if !documents.is_empty() {
+                has_found = true;
+                (store.run(scope, Step::Erase(documents).into_op(name)?)).await?;
+            }
+            if next.is_empty() {
+                return Ok(has_found);
+            }
+            from = next;
+        }
+    }
+}
