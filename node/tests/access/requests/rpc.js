@@ -81,6 +81,15 @@ async function droppedCollection() {
   return collections.find((/** @type {any} */ { name }) => name === collection).id;
 }
 
+async function removedOrder() {
+  const _id = await newOrder();
+  await execute({ remove: { collection: 'orders', filter: { _id } } });
+  return _id;
+}
+
+/** @param {string} _id */
+const lastOperationOn = async (_id) => (await manage('History/ListDocumentChanges', { env, collection: 'orders', document: { _id } })).changes[0].operation;
+
 async function deletedEnvironment() {
   const name = await newEnvironment();
   await manage('Deletions/DeleteEnvironment', { name });
@@ -191,6 +200,10 @@ const ofEnvironment = {
   'Functions/Configure': { message: { name: 'send_code', variables: { LEVEL: '1' } } },
   'Functions/Invoke': { message: { name: 'coupon' }, shows },
   'Functions/Logs': { send: (caller) => rpcStream(caller, 'Functions/Logs', { env, name: 'coupon', limit: 1 }) },
+
+  'History/ListOperations': { message: { collection: 'orders' }, shows: /"operations"/ },
+  'History/ListDocumentChanges': { prepare: removedOrder, message: (_id) => ({ collection: 'orders', document: { _id } }), shows },
+  'History/Undo': { prepare: async () => lastOperationOn(await removedOrder()), message: (operation) => ({ collection: 'orders', operations: [operation], triggers: 'skip' }) },
 
   'Insight/Series': {},
   'Insight/SlowQueries': {},
