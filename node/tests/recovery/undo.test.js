@@ -17,7 +17,7 @@ const FUNCTIONS = {
   };`,
   credit: {
     source: `${SDK} exports.main = ({ DocumentId }) => db.collection('credits').add({ data: { order: DocumentId } });`,
-    triggers: [{ name: 'paid', type: 'database', config: { collection: 'orders', kinds: ['update'], filter: { state: 'paid' } } }],
+    triggers: [{ name: 'paid', type: 'change', collection: 'orders', kinds: ['update'], filter: { state: 'paid' } }],
   },
 };
 const GOODS = 1200;
