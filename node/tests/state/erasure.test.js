@@ -199,3 +199,29 @@ test('documents of a user who never signed in are erased by the openid', async (
   await shop.site.cli('user', 'erase', 'o-migrated', '--yes');
   assert.deepEqual(await column('orders', '_id'), ['after-returning']);
 });
+
+test('documents with her openid in another field are counted, and a lifted ban is named', async () => {
+  const { site } = shop;
+  const { sub } = await shop.signIn('o-lan');
+  const collections = {
+    addresses: [{ openid: 'o-lan', street: 'Tea Road' }, { openId: 'o-lan' }, { _openid: 'o-lan', openid: 'o-lan' }, { openid: 'o-other' }],
+    teams: [{ _openid: 'o-other', members: ['o-other', 'o-lan'] }, { _openid: ['o-other', 'o-lan'] }, { note: 'o-lan' }],
+  };
+  for (const [collection, documents] of Object.entries(collections)) {
+    await rpc('Data/Execute', { env, createCollection: { collection } });
+    await rpc('Data/Execute', { env, insert: { collection, documents } });
+  }
+  await rpc('Data/Execute', { env, setAccess: { collection: 'teams', access: { mode: 'CUSTOM', rule: { read: 'auth.openid in doc.members' } } } });
+  const counts = async (...words) => {
+    const { status, stderr } = await site.attempt(['user', ...words]);
+    assert.equal(status, 0, stderr);
+    const found = [...stderr.matchAll(/documents of (\w+) that name the user .* \((\d+)\); .* '(.*)'/g)];
+    for (const [, collection, count, filter] of found) assert.equal((await site.rows('db', 'find', collection, filter)).length, Number(count));
+    return { ...Object.fromEntries(found.map(([, collection, count]) => [collection, Number(count)])), isBanNamed: /lifts that ban/.test(stderr) };
+  };
+  assert.deepEqual(await counts('export', sub, '--dry-run'), { addresses: 2, teams: 2, isBanNamed: false });
+  assert.deepEqual(await counts('erase', sub, '--keep', 'addresses', '--dry-run'), { addresses: 3, teams: 2, isBanNamed: false });
+  await site.cli('user', 'disable', sub);
+  assert.deepEqual(await counts('erase', sub, '--yes'), { addresses: 2, teams: 2, isBanNamed: true });
+  assert.deepEqual(await counts('export', 'o-lan', '--dry-run'), { addresses: 2, teams: 2, isBanNamed: false });
+});

@@ -14,6 +14,7 @@ use bson::Document;
 use clap::Args;
 use serde_json::{Value, json};
 use yunbase_client::{Client, Find, Snapshot};
+use yunbase_transfer::Source;
 use yunbase_transfer::write::{self, Format, Options, Precision, Writer};
 
 use crate::ejson::parse_document;
@@ -84,6 +85,8 @@ pub struct ExportArgs {
 struct Export<'a> {
     client: &'a Client,
     args: &'a ExportArgs,
+    /// The descriptions of the environment's collections.
+    known: &'a [Document],
     checkpoint: Checkpoint,
     progress: Progress,
     /// `None` once it has been lost.
@@ -142,6 +145,7 @@ impl ExportArgs {
         let mut export = Export {
             client,
             args: &self,
+            known: &known,
             checkpoint,
             progress: Progress::new(Unit::Documents, total, first, first),
             snapshot: Some(Snapshot::new()),
@@ -306,6 +310,7 @@ impl ExportArgs {
             fields: self.fields.clone(),
             unguarded: self.unguarded,
             timezone: self.timezone.clone(),
+            source: None,
             temporary_directory: file.and_then(|file| Some(file.parent()?.to_owned())),
         }
     }
@@ -349,9 +354,13 @@ impl Export<'_> {
             .resume
             .as_ref()
             .map(|path| path.with_added_extension("spool"));
+        let options = Options {
+            source: Source::find(self.known, collection),
+            ..args.options()
+        };
         let writer = match &spool {
-            Some(spool) => Writer::resume(&args.options(), current.documents, spool),
-            None => Writer::new(&args.options()),
+            Some(spool) => Writer::resume(&options, current.documents, spool),
+            None => Writer::new(&options),
         };
         let mut writer = writer.map_err(refused)?;
         let after = hex::decode(&current.after).map_err(|_| {

@@ -70,7 +70,7 @@ impl Conflict {
     fn batches_in_flight(self) -> usize {
         match self {
             Self::Fail | Self::Skip => BATCHES_IN_FLIGHT,
-            // Of several rows with one `_id` the last one counts.
+            // Of several JSON or BSON rows with one `_id` the last one counts.
             Self::Replace | Self::Merge => 1,
         }
     }
@@ -129,11 +129,12 @@ pub struct Report {
     pub rows: u64,
     /// Documents written.
     pub written: u64,
-    /// Rows whose `_id` existed and was left alone.
+    /// Rows whose `_id` existed and was left alone, and unedited rows of deleted documents.
     pub skipped: u64,
     /// Rows set aside.
     pub rejected: u64,
-    /// Those of them that were set aside because their `_id` exists, or a value of a unique index.
+    /// Those of them that were set aside because their `_id` or a value of a unique index exists, or another write
+    /// has changed what they edit.
     pub conflicts: u64,
     /// Indexes that were created, or were there already.
     pub indexes: u64,
@@ -379,8 +380,7 @@ impl ImportArgs {
         let destination = stored
             .clone()
             .map(|stored| stored.destination(self.conflict));
-        let (part, mut options) = (part.clone(), self.options.clone());
-        options.merges = self.conflict == Conflict::Merge;
+        let (part, options) = (part.clone(), self.options.clone());
         let previews = import.report.dry_run && self.dump.is_none();
         let opening = tokio::task::spawn_blocking(move || {
             part.open(options, place, destination).map(|mut opened| {

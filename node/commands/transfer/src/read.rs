@@ -4,6 +4,7 @@
 //! from the start or from the end of any row. An invalid row carries its own error and does not stop the reading.
 
 pub mod bson_rows;
+mod change;
 mod convert;
 mod dates;
 mod destination;
@@ -27,6 +28,7 @@ use std::io;
 
 use encoding_rs::UTF_8;
 
+pub use change::{Change, Edit};
 pub use convert::Conversion;
 pub use dates::{DateOrder, Zone};
 pub use destination::{Collection, Destination, Existing, Page};
@@ -39,7 +41,7 @@ pub use message::{Message, Refusal};
 pub use numbers::Decimal;
 pub use options::{FileFormat, Options, Reformatted, Separator, Spaces};
 pub use products::Product;
-pub use rows::{Changes, Place, Row, Rows};
+pub use rows::{Place, Row, Rows};
 pub use types::FieldType;
 
 use input::Text;

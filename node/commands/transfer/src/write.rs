@@ -3,6 +3,7 @@
 //! JSON and BSON are written as the documents arrive. A table (CSV or xlsx) starts with the names of all fields, so its
 //! documents go to a spool file first, and [`Writer::finish`] writes the whole table.
 
+mod base;
 mod cell;
 mod csv;
 mod messages;
@@ -21,6 +22,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use yunbase_base::ejson::to_relaxed;
 
+use crate::Source;
 use crate::read::Message;
 pub(crate) use cell::cell_text;
 use table::Table;
@@ -122,6 +124,8 @@ pub struct Options {
     pub unguarded: bool,
     /// The time zone of a workbook's date cells, as a name or an offset; by default, this machine's.
     pub timezone: Option<String>,
+    /// The collection that the documents are from. With it, a workbook that has `_id` records its base.
+    pub source: Option<Source>,
     /// Where temporary files are created; by default, in the system's temporary directory.
     #[serde(skip)]
     pub temporary_directory: Option<PathBuf>,

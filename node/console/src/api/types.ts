@@ -1164,6 +1164,18 @@ export interface EraseUserResponse {
   functions: string[];
   /** Nodes that did not respond. They keep the user's traces in memory for up to a day. */
   silentNodes: number[];
+  /** The documents that still name the user after the erasure. */
+  mentions: UserMentions[];
+  /** Whether the account was disabled. The erasure lets its owner sign in again, as a new user. */
+  wasDisabled: boolean;
+}
+
+export interface UserMentions {
+  collection: string;
+  documents: number;
+  isCounted: boolean;
+  fields: string[];
+  filter: string;
 }
 
 export interface ErasedCollection {
@@ -1234,6 +1246,7 @@ export interface ExportUserResponse {
   documents: string[];
   /** Empty after the last page, which may have no documents. */
   next: string;
+  mentions: UserMentions[];
 }
 
 /** Consecutive chunks of a file or a package. */

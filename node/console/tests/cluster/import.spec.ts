@@ -143,7 +143,7 @@ for (const policy of ['merge', 'replace']) {
   });
 }
 
-test('rows for one document merge their nested cells', async ({ page }, info) => {
+test('a merge keeps the other fields of an object', async ({ page }, info) => {
   const call = await apiOf();
   const collection = await newCollection(call);
   const items = (a: object, b: object | null) => [
@@ -152,14 +152,52 @@ test('rows for one document merge their nested cells', async ({ page }, info) =>
   ];
   await call('Data/Execute', { env, insert: { collection, documents: items({}, null) } });
   const path = info.outputPath('a.csv');
-  await writeFile(path, '_id,s.h,s.w\na,x,\na,,y\nb,x,\nb,,y\n');
+  await writeFile(path, '_id,s.h,s.w\na,x,y\nb,x,y\n');
   await signIn(page);
   const dialog = await choose(page, collection, path);
   await dialog.getByRole('combobox').filter({ hasText: 'Merge into' }).selectOption('merge');
   await expect(dialog).toContainText('s.h: 2, s.w: 2');
   await dialog.getByRole('button', { name: 'Import', exact: true }).click();
-  await expect(page.getByText('Imported 4, skipped 0, 0 with errors.')).toBeVisible();
+  await expect(page.getByText('Imported 2, skipped 0, 0 with errors.')).toBeVisible();
   await expectStored(call, collection, items({ h: 'x', w: 'y' }, { h: 'x', w: 'y' }));
+});
+
+test('a workbook keeps later sales, and an edit that a sale overtakes is reported', async ({ page }, info) => {
+  const call = await apiOf();
+  const collection = await newCollection(call);
+  const tea = (stock: number) => ({ _id: 'a', stock: { $numberInt: String(stock) } });
+  const sell = () => call('Data/Execute', { env, update: { collection, filter: { _id: 'a' }, update: { $inc: { stock: -1 } } } });
+  const merge = async (name: string) => {
+    const dialog = await choose(page, collection, info.outputPath(name));
+    await dialog.getByRole('combobox').filter({ hasText: 'Merge into' }).selectOption('merge');
+    await expect(dialog).toContainText(/stock: 1|since the export are kept/);
+    await dialog.getByRole('button', { name: 'Import', exact: true }).click();
+  };
+  await call('Data/Execute', { env, insert: { collection, documents: [tea(50)] } });
+  await signIn(page);
+  await page.goto(`${env}/data/${collection}`);
+  await expect(page.getByText('1 document')).toBeVisible();
+  await page.getByRole('button', { name: 'Export' }).click();
+  await page.getByLabel('Format').selectOption('xlsx');
+  const exporting = page.waitForEvent('download');
+  await page.getByRole('dialog').getByRole('button', { name: 'Export' }).click();
+  await (await exporting).saveAs(info.outputPath('a.xlsx'));
+  await sell();
+  await merge('a.xlsx');
+  await expect(page.getByText('Imported 1, skipped 0, 0 with errors.')).toBeVisible();
+  await expectStored(call, collection, [tea(49)]);
+
+  await writeFile(info.outputPath('a.csv'), '_id,stock\na,100\n');
+  await page.route('**/yunbase.v1.Data/Execute', async (route) => {
+    if (route.request().postData()?.includes('"update"')) await sell();
+    await route.continue();
+  });
+  await merge('a.csv');
+  await expect(page.getByText('Imported 0, skipped 0, 1 with errors.')).toBeVisible();
+  await expectStored(call, collection, [tea(48)]);
+  const saving = page.waitForEvent('download');
+  await page.getByRole('button', { name: 'Download failed rows' }).click();
+  expect(await readFile(await (await saving).path(), 'utf8')).toContain('stock: 49 / 100 / 48');
 });
 
 test('a table is not compared with a system collection', async ({ request }) => {

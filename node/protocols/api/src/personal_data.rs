@@ -1,5 +1,7 @@
 //! The gRPC service `PersonalData`: exports and erases what an environment has of one end user.
 
+mod mentions;
+
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -63,6 +65,7 @@ struct Cursor {
 /// A person, and the account that the person has now.
 struct Person {
     uid: Option<String>,
+    is_disabled: bool,
     erasure: Erasure,
 }
 
@@ -102,7 +105,9 @@ impl PersonalDataService {
             return Err(refusal(ErrorCode::InvalidParam, message));
         }
         let (auth, within) = (&self.auth, self.auth_scope(scope)?);
-        let (uid, subject) = match auth.resolve_user(&within, id).await {
+        let resolved = auth.resolve_user(&within, id).await;
+        let is_disabled = resolved.as_ref().is_ok_and(|user| user.disabled);
+        let (uid, subject) = match resolved {
             Ok(user) => (
                 Some(user.uid.clone()),
                 auth.subject_of(&within, &user).await?,
@@ -141,16 +146,21 @@ impl PersonalDataService {
             known.sort_unstable();
             known.dedup();
         }
-        Ok(Person { uid, erasure })
+        Ok(Person {
+            uid,
+            is_disabled,
+            erasure,
+        })
     }
 
-    /// The collections that have documents of the person, with their number. Fails if nothing is known of the person.
+    /// The collections that have documents of the person, with their number, and the other documents that name the
+    /// person. Fails if nothing is known of the person.
     async fn survey(
         &self,
         scope: &Scope,
         id: &str,
         person: &Person,
-    ) -> Result<Vec<(Holding, u64)>, Status> {
+    ) -> Result<(Vec<(Holding, u64)>, Vec<proto::UserMentions>), Status> {
         let failed = |failure| status_of(failure, &scope.request_id);
         let (erasure, mut found) = (&person.erasure, Vec::new());
         let holdings = erasure
@@ -167,18 +177,21 @@ impl PersonalDataService {
                 "there is no collection `{name:.100}` to keep; see `yunbase db collection list`"
             )));
         }
+        let mentions = mentions::count(&self.documents, scope, &erasure.subject, &holdings);
+        let mentions = mentions.await.map_err(failed)?;
         for holding in holdings {
             let count = holding.count(&self.documents).await.map_err(failed)?;
             found.extend((count > 0).then_some((holding, count)));
         }
         let is_retained =
             |(holding, _): &(Holding, u64)| matches!(holding.treatment, Treatment::Retain(_));
-        if erasure.id.is_empty() && found.iter().all(is_retained) {
+        let is_mentioned = mentions.iter().any(|one| one.documents > 0);
+        if erasure.id.is_empty() && found.iter().all(is_retained) && !is_mentioned {
             return Err(Status::not_found(format!(
                 "no user, document or file has the id `{id:.64}`; see `yunbase user list`"
             )));
         }
-        Ok(found)
+        Ok((found, mentions))
     }
 
     async fn export(
@@ -228,7 +241,9 @@ impl PersonalDataService {
     async fn erase(
         &self,
         scope: &Scope,
-        Person { uid, mut erasure }: Person,
+        Person {
+            uid, mut erasure, ..
+        }: Person,
     ) -> Result<Vec<u64>, Failure> {
         let store = &self.documents;
         if erasure.id.is_empty() {
@@ -323,10 +338,12 @@ impl PersonalData for PersonalDataService {
             .begin(&request, "PersonalData/ExportUser", Action::UserView, env)
             .await?;
         let failed = |failure| call.status(failure);
-        let person = self.person(&call.scope, user).await.map_err(failed)?;
-        let mut cursor = Cursor::default();
+        let mut person = self.person(&call.scope, user).await.map_err(failed)?;
+        let (mut cursor, mut mentions) = (Cursor::default(), Vec::new());
         if after.is_empty() {
-            self.survey(&call.scope, user, &person).await?;
+            // An export has the documents that an unfinished erasure would keep, too.
+            person.erasure.keep.clear();
+            (_, mentions) = self.survey(&call.scope, user, &person).await?;
             call.audit(person.act("user.export")).await;
         } else {
             cursor = bson::deserialize_from_slice(after).map_err(|_| {
@@ -335,7 +352,7 @@ impl PersonalData for PersonalDataService {
         }
         self.export(&call.scope, person, cursor)
             .await
-            .map(Response::new)
+            .map(|page| Response::new(proto::ExportUserResponse { mentions, ..page }))
             .map_err(failed)
     }
 
@@ -362,13 +379,15 @@ impl PersonalData for PersonalDataService {
         let failed = |failure| call.status(failure);
         let mut person = self.person(&call.scope, user).await.map_err(failed)?;
         person.erasure.keep.clone_from(keep);
-        let collections = self.survey(&call.scope, user, &person).await?;
+        let (collections, mentions) = self.survey(&call.scope, user, &person).await?;
         let mut response = proto::EraseUserResponse {
             uid: person.uid.clone().unwrap_or_default(),
             owners: person.erasure.subject.owners.clone(),
             collections: collections.into_iter().map(described).collect(),
             functions: self.notified_functions(&call.scope).await.map_err(failed)?,
             silent_nodes: Vec::new(),
+            mentions,
+            was_disabled: person.is_disabled,
         };
         if !dry_run {
             // In a task of its own, so that it ends even if the caller stops waiting.

@@ -1,7 +1,8 @@
 //! Writes one batch of rows, and resolves each row separately if the batch is rejected.
 //!
 //! A batch is one atomic insert. If an `_id` already exists, the existing documents are looked up once, the new rows are
-//! written by a second insert, and only the remaining rows are written one at a time.
+//! written by a second insert, and only the remaining rows are written one at a time. A table's row that
+//! the reader has paired with a document is never inserted: it is one conditional update, or none.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -14,7 +15,7 @@ use yunbase_base::error_code::ErrorCode;
 use yunbase_base::ids::with_id_first;
 use yunbase_client::{Client, Collection, Error, ErrorKind};
 use yunbase_docdb_core::value::key::encoded;
-use yunbase_transfer::read::{Changes, bson_rows};
+use yunbase_transfer::read::{Change, Edit, bson_rows};
 
 use super::Conflict;
 use super::rows::Row;
@@ -22,6 +23,8 @@ use crate::failure::CliError;
 
 /// Rows of all batches that are written at once when they are written one by one.
 const ROWS_IN_FLIGHT: usize = 256;
+/// How often an edit is tried if its fields keep changing and changing back.
+const EDIT_ATTEMPTS: usize = 5;
 
 /// Rows for one collection that go into one request.
 #[derive(Debug)]
@@ -39,6 +42,8 @@ pub(super) struct Rejection {
     pub(super) reason: String,
     pub(super) text: String,
     pub(super) conflict: bool,
+    /// Another write has changed what the row edits.
+    pub(super) is_lost_edit: bool,
 }
 
 /// What became of a batch.
@@ -77,18 +82,12 @@ struct Good {
     line: Option<u64>,
     collection: Arc<str>,
     bytes: Bytes,
-    changes: Option<Changes>,
+    change: Option<Change>,
     /// The `_id` in the encoding in which equal ones are equal, if there is one.
     key: Option<Vec<u8>>,
 }
 
 impl Good {
-    fn is_unchanged(&self) -> bool {
-        self.changes.as_ref().is_some_and(|changes| {
-            RawDocument::from_bytes(&changes.set).is_ok_and(RawDocument::is_empty)
-        })
-    }
-
     /// Whether inserting this row results in `stored`. Nodes of earlier releases do not move `_id` to the front.
     fn is_stored_as(&self, stored: &[u8]) -> bool {
         let moved = || with_id_first(RawDocument::from_bytes(&self.bytes).ok()?);
@@ -132,16 +131,17 @@ impl Writer {
                     line: row.line,
                     collection: row.collection,
                     bytes: self.with_id(bytes, row.number),
-                    changes: row.changes,
+                    change: row.change,
                     key: None,
                 }),
-                Err(reason) => done.rejections.push(Rejection {
+                Err(error) => done.rejections.push(Rejection {
                     row: row.number,
                     line: row.line,
                     collection: row.collection,
-                    reason,
+                    conflict: error.is_conflict(),
+                    is_lost_edit: error.is_conflict(),
+                    reason: error.message,
                     text: row.text,
-                    conflict: false,
                 }),
             }
         }
@@ -149,9 +149,12 @@ impl Writer {
             return Ok(());
         };
         let collection = self.client.collection(&*first.collection);
+        let (paired, good): (Vec<Good>, Vec<Good>) =
+            good.into_iter().partition(|row| row.change.is_some());
+        self.write_each(&collection, paired, done).await?;
         if self.dry_run {
             self.foresee(&collection, good, done).await?;
-        } else if self.insert(&collection, &good).await? {
+        } else if good.is_empty() || self.insert(&collection, &good).await? {
             done.written += good.len() as u64;
         } else {
             self.settle(&collection, good, done).await?;
@@ -202,26 +205,35 @@ impl Writer {
         one_by_one.append(&mut left);
         one_by_one.sort_by_key(|row| row.number);
         for wave in waves(one_by_one) {
-            let in_flight_max = ROWS_IN_FLIGHT / self.conflict.batches_in_flight();
-            let (mut waiting, mut running) = (wave.into_iter(), FuturesUnordered::new());
-            let mut outcome = Ok(());
-            loop {
-                // After a failure, the rows in flight are awaited and counted.
-                while outcome.is_ok()
-                    && running.len() < in_flight_max
-                    && let Some(row) = waiting.next()
-                {
-                    running.push(self.write_row(collection, row));
-                }
-                match running.next().await {
-                    Some(Ok(settled)) => done.note(settled),
-                    Some(Err(error)) => outcome = outcome.and(Err(error)),
-                    None => break,
-                }
-            }
-            outcome?;
+            self.write_each(collection, wave, done).await?;
         }
         Ok(())
+    }
+
+    /// Writes rows with different ids one by one, several at a time.
+    async fn write_each(
+        &self,
+        collection: &Collection<Document>,
+        rows: Vec<Good>,
+        done: &mut Done,
+    ) -> Result<(), CliError> {
+        let in_flight_max = ROWS_IN_FLIGHT / self.conflict.batches_in_flight();
+        let (mut waiting, mut running) = (rows.into_iter(), FuturesUnordered::new());
+        let mut outcome = Ok(());
+        loop {
+            // After a failure, the rows in flight are awaited and counted.
+            while outcome.is_ok()
+                && running.len() < in_flight_max
+                && let Some(row) = waiting.next()
+            {
+                running.push(self.write_row(collection, row));
+            }
+            match running.next().await {
+                Some(Ok(settled)) => done.note(settled),
+                Some(Err(error)) => outcome = outcome.and(Err(error)),
+                None => return outcome,
+            }
+        }
     }
 
     /// The check that a dry run can make: which `_id`s already exist.
@@ -256,7 +268,6 @@ impl Writer {
                 true,
             ))),
             Conflict::Skip => Some(Settled::Skipped),
-            Conflict::Merge if row.is_unchanged() => Some(Settled::Written),
             Conflict::Replace | Conflict::Merge => None,
         }
     }
@@ -316,15 +327,16 @@ impl Writer {
     async fn write_row(
         &self,
         collection: &Collection<Document>,
-        row: Good,
+        mut row: Good,
     ) -> Result<Settled, CliError> {
         let id = id_and_key(&row.bytes).map(|(id, _)| id);
-        let written = match (&id, self.conflict) {
-            (Some(id), Conflict::Replace) => collection
+        let written = match (row.change.take(), &id, self.conflict) {
+            (Some(change), ..) => self.change(collection, change, &row).await,
+            (_, Some(id), Conflict::Replace) => collection
                 .put_raw(id, row.bytes.clone())
                 .await
                 .map(|_| Settled::Written),
-            (Some(id), Conflict::Merge) => self.merge(collection, id, &row).await,
+            (_, Some(id), Conflict::Merge) => self.merge(collection, id, &row).await,
             _ => collection
                 .insert_raw(vec![row.bytes.clone()])
                 .await
@@ -352,7 +364,42 @@ impl Writer {
         Ok(Settled::Rejected(self.rejection(&row, reason, conflict)))
     }
 
-    /// Sets the changed cells of a table, or else the top-level fields of the row, in the document with its `_id`; others stay.
+    /// Writes the edits of a table's row, unless another write has changed one of their fields.
+    async fn change(
+        &self,
+        collection: &Collection<Document>,
+        mut change: Change,
+        row: &Good,
+    ) -> Result<Settled, Error> {
+        let lost = |reason: String| {
+            Settled::Rejected(Rejection {
+                is_lost_edit: true,
+                ..self.rejection(row, reason, true)
+            })
+        };
+        for _ in 0..EDIT_ATTEMPTS {
+            let edit = match change {
+                Change::Deleted => return Ok(Settled::Skipped),
+                Change::Edit(edit) if !self.dry_run => edit,
+                Change::Edit(_) | Change::Unchanged => return Ok(Settled::Written),
+            };
+            if is_applied(collection, &edit).await? {
+                return Ok(Settled::Written);
+            }
+            let current = collection
+                .find_one(doc! {"_id": {"$eq": edit.id.clone()}})
+                .await?;
+            change = match edit.again(current.as_ref()) {
+                Ok(change) => change,
+                Err(conflict) => return Ok(lost(conflict.message)),
+            };
+        }
+        Ok(lost(format!(
+            "the row is not written, because its document changed during each of {EDIT_ATTEMPTS} attempts; import it again"
+        )))
+    }
+
+    /// Sets the top-level fields of the row in the document with its `_id`; others stay.
     async fn merge(
         &self,
         collection: &Collection<Document>,
@@ -361,16 +408,13 @@ impl Writer {
     ) -> Result<Settled, Error> {
         let reject =
             |reason: &str| Settled::Rejected(self.rejection(row, reason.to_owned(), false));
-        let changes = row.changes.as_ref();
-        let bytes = changes.map_or(&row.bytes, |changes| &changes.set);
-        let Ok(mut fields) = Document::from_reader(&**bytes) else {
+        let Ok(mut fields) = Document::from_reader(&*row.bytes) else {
             return Ok(reject("is not BSON"));
         };
         fields.remove("_id");
-        if changes.is_none()
-            && let Some(name) = fields
-                .keys()
-                .find(|name| name.is_empty() || name.starts_with('$') || name.contains('.'))
+        if let Some(name) = fields
+            .keys()
+            .find(|name| name.is_empty() || name.starts_with('$') || name.contains('.'))
         {
             let reason = format!("field {name:?} has a name that cannot be merged");
             return Ok(reject(&reason));
@@ -387,14 +431,6 @@ impl Writer {
                 inserted => inserted.map(|_| Settled::Written),
             };
         }
-        if let Some(changes) = changes {
-            for path in &changes.null_parents {
-                let filter = doc! {"_id": id.clone(), path.as_str(): Bson::Null};
-                collection
-                    .update_one(filter, doc! {"$set": {path.as_str(): {}}})
-                    .await?;
-            }
-        }
         let updated = collection.upsert(doc! {"_id": id.clone()}, doc! {"$set": fields});
         updated.await.map(|_| Settled::Written)
     }
@@ -407,8 +443,19 @@ impl Writer {
             reason,
             text: bson_rows::shown(&row.bytes),
             conflict,
+            is_lost_edit: false,
         }
     }
+}
+
+/// Sends an edit, and returns whether its document was still as expected.
+async fn is_applied(collection: &Collection<Document>, edit: &Edit) -> Result<bool, Error> {
+    let filter = edit.filter.clone();
+    let updated = match edit.is_replacement {
+        true => collection.replace_one(filter, &edit.update).await?,
+        false => collection.update_one(filter, edit.update.clone()).await?,
+    };
+    Ok(updated.matched > 0)
 }
 
 /// Rows in the order of the file, so that of several with one `_id` the last one stays: each wave holds at most one.

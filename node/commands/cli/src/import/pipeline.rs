@@ -27,7 +27,7 @@ const BATCH_BYTES_MAX: usize = 1 << 20;
 const BATCH_REPLY_BYTES_MAX: usize = yunbase_docdb_core::limits::OUTCOME_BYTES_MAX * 3 / 4;
 /// Batches that are read ahead of those.
 const BATCHES_AHEAD: usize = 4;
-/// Rejections that are also printed; the file has all of them.
+/// Rejections that are also printed, besides all conflicting edits; the file has all of them.
 const REJECTIONS_PRINTED: u64 = 5;
 
 /// What has been done so far, and where it is written down.
@@ -246,7 +246,7 @@ impl Import {
     fn reject(&mut self, rejection: &Rejection) -> Result<(), CliError> {
         self.report.rejected += 1;
         self.report.conflicts += u64::from(rejection.conflict);
-        if self.report.rejected <= REJECTIONS_PRINTED {
+        if self.report.rejected <= REJECTIONS_PRINTED || rejection.is_lost_edit {
             let line = rejection.line.map(|line| format!(" (line {line})"));
             let (row, line) = (rejection.row, line.unwrap_or_default());
             self.say(&format!("row {row}{line}: {}", rejection.reason));

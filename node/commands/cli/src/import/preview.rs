@@ -29,7 +29,10 @@ pub(super) fn detected(name: &str, findings: &Findings) -> Vec<String> {
     ];
     let details: Vec<String> = details.into_iter().flatten().collect();
     let summary = format!("reading {name} as {format} ({})", details.join(", "));
-    let notes = findings.notes.iter().map(|note| format!("note: {note}"));
+    let notes = findings.notes.iter().map(|note| {
+        let label = if note.is_warning() { "warning" } else { "note" };
+        format!("{label}: {note}")
+    });
     std::iter::once(summary).chain(notes).collect()
 }
 

@@ -4,7 +4,7 @@ use std::io::BufRead;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use yunbase_transfer::read::{self, Changes, Finisher, Refusal, bson_rows};
+use yunbase_transfer::read::{self, Change, Finisher, Message, Refusal, bson_rows};
 
 use super::archive::{Blocks, Step};
 
@@ -24,8 +24,8 @@ pub(super) struct Row {
     pub(super) line: Option<u64>,
     pub(super) collection: Arc<str>,
     /// The document as BSON, or why the row is invalid.
-    pub(super) document: Result<Bytes, String>,
-    pub(super) changes: Option<Changes>,
+    pub(super) document: Result<Bytes, Message>,
+    pub(super) change: Option<Change>,
     /// The beginning of an invalid row.
     pub(super) text: String,
     /// The memory that the row takes.
@@ -40,7 +40,7 @@ impl Row {
     pub(super) fn new(row: read::Row, collection: Arc<str>) -> Self {
         let (size_bytes, reply_bytes) = match &row.document {
             Ok(bytes) => (
-                bytes.len(),
+                bytes.len() + row.change.as_ref().map_or(0, Change::size_bytes),
                 row.id_bytes.unwrap_or(REPLY_MADE_ID_BYTES) + REPLY_FRAME_BYTES,
             ),
             Err(_) => (row.text.len(), 0),
@@ -49,8 +49,8 @@ impl Row {
             number: row.number,
             line: row.line,
             collection,
-            document: row.document.map_err(|error| error.message),
-            changes: row.changes,
+            document: row.document,
+            change: row.change,
             text: row.text,
             size_bytes,
             reply_bytes,

@@ -6,7 +6,8 @@ use bson::Document;
 use bytes::Bytes;
 use tokio::runtime::Handle;
 use yunbase_base::error_code::ErrorCode;
-use yunbase_client::Client;
+use yunbase_client::{Client, Error};
+use yunbase_transfer::Source;
 use yunbase_transfer::read::{Collection, Destination, Existing, Page, Refusal};
 
 use super::Conflict;
@@ -16,7 +17,8 @@ use crate::failure::CliError;
 const QUERY_FAILED: &str = "query_failed";
 
 pub(super) struct Stored {
-    collection: yunbase_client::Collection<Document>,
+    client: Client,
+    name: String,
     runtime: Handle,
     /// The last error, with its exit code.
     failure: Mutex<Option<CliError>>,
@@ -25,7 +27,8 @@ pub(super) struct Stored {
 impl Stored {
     pub(super) fn new(client: &Client, name: &str) -> Arc<Self> {
         Arc::new(Self {
-            collection: client.collection(name),
+            client: client.clone(),
+            name: name.to_owned(),
             runtime: Handle::current(),
             failure: Mutex::default(),
         })
@@ -46,35 +49,23 @@ impl Stored {
     pub(super) fn cause(&self, refusal: &Refusal) -> Option<CliError> {
         (self.failure.lock().ok()?).take_if(|_| refusal.code == QUERY_FAILED)
     }
-}
 
-impl Collection for Stored {
-    fn find(&self, filter: &Document, limit: u64, after: Bytes) -> Result<Page, Refusal> {
+    /// The result of a query, or the default if the collection is missing.
+    fn query<T: Default + Send + 'static>(
+        &self,
+        query: impl Future<Output = Result<T, Error>> + Send + 'static,
+    ) -> Result<T, Refusal> {
         let failed = |reason: String| {
             Refusal::new(
                 QUERY_FAILED,
                 format!("the collection cannot be queried: {reason}"),
             )
         };
-        let find = self
-            .collection
-            .find(filter.clone())
-            .limit(limit)
-            .after(after);
         // A task is cancelled when the runtime ends, where a timer on this thread would panic.
-        let task = self.runtime.spawn(async move { find.page_raw().await });
-        match self
-            .runtime
-            .block_on(task)
-            .map_err(|error| failed(error.to_string()))?
-        {
-            Ok(page) => Ok(Page {
-                documents: page.documents,
-                next: page.next,
-            }),
-            Err(error) if error.code() == ErrorCode::DatabaseCollectionNotExist => {
-                Ok(Page::default())
-            }
+        let outcome = self.runtime.block_on(self.runtime.spawn(query));
+        match outcome.map_err(|error| failed(error.to_string()))? {
+            Ok(result) => Ok(result),
+            Err(error) if error.code() == ErrorCode::DatabaseCollectionNotExist => Ok(T::default()),
             Err(error) => {
                 let refusal = failed(error.to_string());
                 if let Ok(mut failure) = self.failure.lock() {
@@ -83,5 +74,25 @@ impl Collection for Stored {
                 Err(refusal)
             }
         }
+    }
+}
+
+impl Collection for Stored {
+    fn find(&self, filter: &Document, limit: u64, after: Bytes) -> Result<Page, Refusal> {
+        let collection = self.client.collection::<Document>(&self.name);
+        let find = collection.find(filter.clone()).limit(limit).after(after);
+        self.query(async move {
+            let page = find.page_raw().await?;
+            Ok(Page {
+                documents: page.documents,
+                next: page.next,
+            })
+        })
+    }
+
+    fn source(&self) -> Result<Option<Source>, Refusal> {
+        let client = self.client.clone();
+        let known = self.query(async move { client.list_collections().await })?;
+        Ok(Source::find(&known, &self.name))
     }
 }

@@ -3,6 +3,7 @@
 use bson::doc;
 use clap::Parser;
 use yunbase_client::testing::fake::{Fake, Fault};
+use yunbase_transfer::read::{Input, inspect_for};
 
 use super::*;
 
@@ -451,18 +452,50 @@ async fn a_resumed_table_is_read_as_in_its_first_run() {
 }
 
 #[tokio::test]
-async fn a_merged_table_sends_only_its_changed_paths() {
-    let fake = Fake::start(1).await;
-    import(&fake, r#"{"_id":"a","s":{"h":1,"w":2,"sold":3}}"#, &[])
-        .await
-        .unwrap();
-    let table = "_id,s.h,s.w,s.sold\na,5,,3\na,,6,3\n";
-    import(&fake, table, &["--conflict", "merge"])
-        .await
-        .unwrap();
-    // The fake stores the paths of an update as field names.
-    assert_eq!(
-        fake.store().documents("c"),
-        [doc! {"_id": "a", "s": {"h": 1, "w": 2, "sold": 3}, "s.h": 5, "s.w": 6}]
-    );
+async fn a_sale_between_reading_and_writing_a_table_is_kept() {
+    for conflict in [Conflict::Merge, Conflict::Replace] {
+        let fake = Fake::start(1).await;
+        let goods = |stock: i32| {
+            let line = |id| format!(r#"{{"_id":"{id}","name":"tea","stock":{stock}}}"#);
+            ["a", "b", "c"].map(line).join("\n")
+        };
+        import(&fake, &goods(50), &[]).await.unwrap();
+        let client = Environment::of_fake(&fake).connect().await.unwrap();
+        let destination = Stored::new(&client, "c").destination(conflict);
+        let reading = tokio::task::spawn_blocking(move || {
+            let table = "_id,name,stock\na,green,50\nb,black,100\nc,tea,49\n";
+            let input = Input::stream(table.as_bytes());
+            let plan = inspect_for(input, &Options::default(), Some(destination)).unwrap();
+            let read = plan.rows(Place::default()).unwrap();
+            read.map(|row| rows::Row::new(row.unwrap(), "c".into()))
+                .collect::<Vec<_>>()
+        });
+        let rows = reading.await.unwrap();
+
+        import(&fake, &goods(49), &["--conflict", "replace"])
+            .await
+            .unwrap();
+        let writer = Writer {
+            client,
+            conflict,
+            dry_run: false,
+            resumed: false,
+            stable_ids: None,
+        };
+        let done = writer.write(batch::Batch { number: 0, rows }).await;
+        let item = |id: &str, name: &str| doc! {"_id": id, "name": name, "stock": 49};
+        assert_eq!(
+            fake.store().documents("c"),
+            [item("a", "green"), item("b", "tea"), item("c", "tea")]
+        );
+        assert_eq!((done.written, done.rejections.len()), (2, 1));
+        let (rejection, values) = (
+            &done.rejections[0],
+            "was 50, is 100 in the table, and is now 49",
+        );
+        assert!(
+            rejection.conflict && rejection.reason.contains(values),
+            "{rejection:?}"
+        );
+    }
 }

@@ -8,7 +8,7 @@ use clap::Args;
 use serde_json::{Value, json};
 use yunbase_base::collections::FILES;
 use yunbase_base::state::ERASURES;
-use yunbase_proto::{EraseUserRequest, ExportUserRequest};
+use yunbase_proto::{EraseUserRequest, ExportUserRequest, UserMentions};
 
 use super::Shared;
 use crate::connection::Connection;
@@ -60,6 +60,21 @@ fn create_in(folder: &Path) -> Result<(BufWriter<File>, PathBuf), CliError> {
     ))
 }
 
+/// Warns of each collection with documents that name the user, and says what becomes of them.
+fn warn_of(mentions: &[UserMentions], outcome: &str) {
+    for one in mentions {
+        let count = match one.is_counted {
+            true => one.documents.to_string(),
+            false => "if any; the search did not finish".to_owned(),
+        };
+        let (collection, fields) = (&one.collection, one.fields.join(" or "));
+        let filter = one.filter.replace('\'', "\\u0027");
+        print_warning(plain(&format!(
+            "documents of {collection} that name the user in {fields} {outcome} ({count}); find them with `yunbase db find {collection} '{filter}' --limit 0`"
+        )));
+    }
+}
+
 pub(super) async fn export(
     connection: &mut Connection,
     (target, shared): (&Environment, &Shared),
@@ -71,6 +86,7 @@ pub(super) async fn export(
         after: bytes::Bytes::new(),
     };
     let mut page = connection.export_user(request.clone()).await?;
+    warn_of(&page.mentions, "are not exported");
     let folder = args.out.filter(|_| !shared.dry_run);
     let mut out = folder.as_deref().map(create_in).transpose()?;
     let (mut counts, mut paths) = (Vec::<(String, usize)>::new(), Vec::new());
@@ -157,6 +173,12 @@ pub(super) async fn erase(
             "these functions receive the erasure: {}",
             erased.functions.join(", ")
         )),
+    }
+    warn_of(&erased.mentions, "are not erased");
+    if erased.was_disabled {
+        print_warning(
+            "the account is disabled, and the erasure lifts that ban: its owner can sign in again as a new user, whom `yunbase user disable` bans again",
+        );
     }
     for node in &erased.silent_nodes {
         print_warning(format_args!(

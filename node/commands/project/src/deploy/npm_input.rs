@@ -390,8 +390,8 @@ fn check_lock(file: &str, lock: &Value) -> Result<(), CliError> {
 
 fn refused(file: &str, name: &str, why: &str) -> CliError {
     CliError::usage(say!(
-        "`{name}` in {file}: {why}, which is not allowed during a deploy; install it manually so that the function includes its node_modules",
-        "{file} 中的 `{name}`：{why}，部署时不允许这样做；请手动安装，让云函数自带 node_modules"
+        "`{name}` in {file}: {why}, which is not allowed during a deploy; run `npm install --install-links` in the function's directory, so that the function includes its node_modules",
+        "{file} 中的 `{name}`：{why}，部署时不允许这样做；请在云函数目录中运行 `npm install --install-links`，让云函数自带 node_modules"
     ))
 }
 
@@ -567,6 +567,9 @@ mod tests {
             let message = refusal(&[("package.json", manifest), (".npmrc", json!("evil"))]);
             let names = message.contains("evil") || message.contains(".npmrc");
             assert!(names && message.contains(why), "{from}: {message}");
+            // A plain `npm install` would leave a link, which the deploy refuses next.
+            let names_remedy = message.contains("`npm install --install-links`");
+            assert!(names_remedy || why != "outside the function", "{message}");
         }
         let overridden = json!({"overrides": {"a": {"b": "u/r"}}});
         assert!(refusal(&[("package.json", overridden)]).contains("`b`"));

@@ -121,6 +121,12 @@ pub(super) fn parse(text: &str) -> Option<Written> {
     })
 }
 
+/// Parses all of `text` as a time of day.
+pub(super) fn time(text: &str) -> Option<Time> {
+    let mut scanner = Scanner(text);
+    scanner.time().filter(|_| scanner.0.is_empty())
+}
+
 /// The text that remains to be parsed.
 struct Scanner<'a>(&'a str);
 

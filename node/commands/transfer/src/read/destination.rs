@@ -8,14 +8,18 @@ use serde::Deserialize;
 
 use super::Refusal;
 use super::finish::invalid_document;
+use crate::Source;
 
 /// A search stops once it has found this much.
-const FOUND_BYTES_MAX: usize = 8 << 20;
+pub(super) const FOUND_BYTES_MAX: usize = 8 << 20;
 
 /// Reads stored documents. Calls block.
 pub trait Collection: Send + Sync {
     /// At most `limit` documents that match `filter`, starting at the position `after`. A missing collection has none.
     fn find(&self, filter: &Document, limit: u64, after: Bytes) -> Result<Page, Refusal>;
+
+    /// Which collection this is; `None` if it is missing.
+    fn source(&self) -> Result<Option<Source>, Refusal>;
 }
 
 /// A part of the result of a query.
@@ -36,7 +40,7 @@ pub enum Existing {
     Keep,
     /// Replaces it with the row.
     Replace,
-    /// Writes the [`super::Changes`] of the row to it.
+    /// Sets the values of the row in it.
     Merge,
 }
 

@@ -46,6 +46,16 @@ pub struct Column {
     pub kind: &'static str,
 }
 
+impl Message {
+    /// Whether this note says that the import may well do something other than what was meant.
+    pub fn is_warning(&self) -> bool {
+        matches!(
+            self.code,
+            "id_column_missing" | "base_foreign" | "cells_misfit" | "columns_numbered"
+        )
+    }
+}
+
 impl Findings {
     pub(super) fn new(format: FileFormat) -> Self {
         Self {

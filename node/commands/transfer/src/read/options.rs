@@ -1,11 +1,16 @@
 //! The options of an import: flags of the CLI, and a JSON object in requests of the console.
 
+use std::path::PathBuf;
 use std::str::FromStr;
 
 use clap::{Args, ValueEnum};
 use serde::{Deserialize, Serialize};
+use tempfile::SpooledTempFile;
 
 use super::{Conversion, DateOrder, Decimal, Encoding, FieldType, JsonOptions, Zone};
+
+/// A temporary file stays in memory up to this size.
+const IN_MEMORY_BYTES_MAX: usize = 4 << 20;
 
 /// The formats that can be read. All but `Xlsx` may be compressed with gzip.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]
@@ -129,6 +134,9 @@ pub struct Options {
     /// What to do with cells that a spreadsheet may have changed, such as 7 for a stored "007" [default: stop if unclear]
     #[arg(long, value_enum)]
     pub reformatted: Option<Reformatted>,
+    /// Write all cells of an exported workbook, not only the edited ones; this undoes later changes and deletions
+    #[arg(long)]
+    pub ignore_base: bool,
     /// Time zone of dates without an offset, such as Asia/Shanghai or +08:00 [default: this machine's]
     #[arg(long, value_name = "ZONE", allow_hyphen_values = true)]
     pub timezone: Option<Zone>,
@@ -151,11 +159,21 @@ pub struct Options {
     /// The collection being imported into. It selects among the collections of a JSON file.
     #[arg(skip)]
     pub collection: Option<String>,
-    /// The rows of a table need their [`super::Changes`], even without a destination.
+    /// Where temporary files are created; by default, in the system's temporary directory.
     #[arg(skip)]
     #[serde(skip)]
-    pub merges: bool,
+    pub temporary_directory: Option<PathBuf>,
     /// The browser's time zone, which takes the place of the machine's.
     #[arg(skip)]
     pub local_timezone: Option<Zone>,
+}
+
+impl Options {
+    pub(super) fn temporary_file(&self) -> SpooledTempFile {
+        let directory = self.temporary_directory.clone();
+        SpooledTempFile::new_in(
+            IN_MEMORY_BYTES_MAX,
+            directory.unwrap_or_else(std::env::temp_dir),
+        )
+    }
 }

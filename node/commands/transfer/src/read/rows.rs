@@ -5,7 +5,7 @@ use bytes::Bytes;
 use super::bson_rows::{self, Next};
 use super::json::JsonRows;
 use super::table::TableRows;
-use super::{Content, Finisher, Message, Plan, Position, Reader, Refusal};
+use super::{Change, Content, Finisher, Message, Plan, Position, Reader, Refusal};
 
 /// How much of the text of an invalid row is kept.
 pub(super) const TEXT_BYTES_MAX: usize = 4096;
@@ -19,15 +19,6 @@ pub struct Place {
     pub rows: u64,
 }
 
-/// What a merge writes if the `_id` of a table's row exists.
-#[derive(Debug)]
-pub struct Changes {
-    /// The operand of `$set` as BSON: the changed cells by their paths. It may have no fields.
-    pub set: Bytes,
-    /// Paths that must first become empty documents if they are still null, because `$set` cannot pass through null.
-    pub null_parents: Vec<String>,
-}
-
 /// One row.
 #[derive(Debug)]
 pub struct Row {
@@ -37,8 +28,9 @@ pub struct Row {
     pub line: Option<u64>,
     /// The document as BSON, or why the row is invalid.
     pub document: Result<Bytes, Message>,
-    /// Without them, a merge sets the top-level fields of `document`.
-    pub changes: Option<Changes>,
+    /// If this is set, it says what to write, and `document` must not be inserted. Otherwise a merge sets the top-level fields
+    /// of `document`.
+    pub change: Option<Change>,
     /// The beginning of the row if it is invalid, otherwise empty.
     pub text: String,
     /// The approximate size of the document's `_id`, if it has one.
@@ -61,7 +53,7 @@ impl Row {
         Self {
             number,
             line: None,
-            changes: None,
+            change: None,
             document,
             text,
             id_bytes,

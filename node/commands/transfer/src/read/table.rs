@@ -3,15 +3,16 @@
 //! [`inspect`] reads the whole table once to check it and to choose the type of each column. [`TablePlan::rows`] reads it
 //! again to produce the documents. If the destination has documents, `stored` decides the values and types instead.
 
-mod changes;
 mod delimited;
 mod dialect;
+mod edited;
 mod encode;
 mod header;
 mod merged;
 mod messages;
 mod names;
 mod record;
+mod repeats;
 mod shape;
 mod sheet;
 mod stored;
@@ -30,16 +31,16 @@ use super::{
     Column, Destination, Existing, FileFormat, Findings, Finisher, Message, Options, Reader,
     Refusal, Row, STORED_TYPES_KEY,
 };
-use changes::Differ;
 use delimited::{Delimited, Dialect};
 use encode::{ELEMENT_BYTES, Encoder};
 use header::{Header, SAMPLE_ROWS};
 use merged::Filler;
 use names::Field;
 use record::{Cell, Record};
+use repeats::Repeats;
 use shape::Shape;
 use sheet::Sheet;
-use stored::{Matcher, Pairs, Sample};
+use stored::{Base, Matcher, Pairs, Sample};
 use survey::{Context, Reading, Survey};
 
 /// The header is looked for in at most this much text.
@@ -106,7 +107,6 @@ pub(super) struct TablePlan {
     filler: Option<Filler>,
     /// Set if the destination has documents.
     matcher: Option<Arc<Matcher>>,
-    merges: bool,
 }
 
 /// Where the column names are.
@@ -149,6 +149,8 @@ pub(super) fn inspect(
     let root = names::tree(&names, options.flat_names)?;
     let dotted = root.children.iter().find(|field| field.name.contains('.'));
     (findings.notes).extend(dotted.map(|field| messages::name_has_dot(&field.name)));
+    let numbered = names.iter().find(|name| names::is_first_element(name));
+    (findings.notes).extend(numbered.map(|name| messages::columns_numbered(name)));
 
     let mut context = Context {
         options,
@@ -187,21 +189,24 @@ pub(super) fn inspect(
         readings: Vec::new(),
         filler,
         matcher: None,
-        merges: options.merges
-            || destination
-                .as_ref()
-                .is_some_and(|to| to.existing == Existing::Merge),
     };
+    let existing = destination
+        .as_ref()
+        .map_or(Existing::Keep, |to| to.existing);
     if let Some(sample) = destination.map(Sample::read).transpose()?.flatten() {
         plan.root = names::tree(&sample.field_names(&names), options.flat_names)?;
-        let zone = match plan.origin {
-            Origin::Sheet(_) => workbook::exported_zone(&text.input)?,
-            Origin::Csv(_) => None,
-        };
+        let (mut zone, mut base) = (None, None);
+        if let Origin::Sheet(_) = plan.origin {
+            zone = workbook::exported_zone(&text.input)?;
+            if existing != Existing::Keep && !options.ignore_base {
+                base = Base::read(&text.input, &sample.destination, options, findings)?;
+            }
+        }
         let matcher = sample.learn(
             plan.records(text, 0)?,
             &surveys,
             zone.as_ref(),
+            base,
             &context,
             findings,
         )?;
@@ -209,7 +214,7 @@ pub(super) fn inspect(
             surveys[column].forget_types();
         }
         plan.matcher = Some(Arc::new(matcher));
-    } else if plan.merges
+    } else if existing == Existing::Merge
         && context.separator.is_some()
         && !options.infer_types
         && surveys.iter().all(|survey| survey.declared.is_none())
@@ -217,9 +222,18 @@ pub(super) fn inspect(
         findings.notes.push(messages::types_unknown());
     }
     plan.readings = readings(&surveys, &context, findings)?;
+    let mut repeats = (existing != Existing::Keep).then(|| Repeats::new(options));
     if let Some(matcher) = &plan.matcher {
-        matcher.check(plan.records(text, 0)?, &plan.readings, findings)?;
+        matcher.check(
+            plan.records(text, 0)?,
+            &plan.readings,
+            repeats.as_mut(),
+            findings,
+        )?;
+    } else if let Some(repeats) = &mut repeats {
+        plan.add_ids(text, options, repeats)?;
     }
+    repeats.map_or(Ok(()), Repeats::check)?;
     Ok(plan)
 }
 
@@ -385,6 +399,29 @@ impl TablePlan {
         })
     }
 
+    /// Passes the `_id` of each row to `repeats`, for a destination without documents.
+    fn add_ids(
+        &self,
+        text: &Text,
+        options: &Options,
+        repeats: &mut Repeats,
+    ) -> Result<(), Refusal> {
+        let name = options.id_field.as_deref().unwrap_or("_id");
+        let field = self.root.children.iter().find(|field| field.name == name);
+        let Some(column) = field.and_then(|field| field.column) else {
+            return Ok(());
+        };
+        let (mut records, mut record) = (self.records(text, 0)?, Record::default());
+        while records.read(&mut record)? {
+            if shape::fits(&record, self.readings.len())
+                && let Ok(Some(id)) = encode::value(record.cell(column), &self.readings[column])
+            {
+                repeats.add(&id, record.line)?;
+            }
+        }
+        Ok(())
+    }
+
     /// The rows that start at or after `offset`. Earlier rows are read and skipped, which restores line and row numbers.
     pub(super) fn rows(&self, text: &Text, offset: u64) -> Result<TableRows, Refusal> {
         let names = self.readings.iter().map(|reading| reading.name.len());
@@ -392,7 +429,6 @@ impl TablePlan {
             records: self.records(text, offset)?,
             record: Record::default(),
             pairs: Pairs::default(),
-            differ: Differ::default(),
             overhead_bytes: names.map(|bytes| bytes + ELEMENT_BYTES).sum(),
             has_json: (self.readings.iter()).any(|reading| reading.wanted == Some(Type::Json)),
             plan: self.clone(),
@@ -430,7 +466,6 @@ pub(super) struct TableRows {
     records: DataRecords,
     record: Record,
     pairs: Pairs,
-    differ: Differ,
     /// What a document takes besides the text of its cells.
     overhead_bytes: usize,
     /// A JSON cell can hold a type that the database does not support.
@@ -439,7 +474,8 @@ pub(super) struct TableRows {
 
 impl TableRows {
     pub(super) fn read(&mut self, finisher: &Finisher) -> Result<Option<Row>, Refusal> {
-        let (number, finished, stored) = if let Some(matcher) = &self.plan.matcher {
+        let mut change = None;
+        let (number, finished) = if let Some(matcher) = &self.plan.matcher {
             let Some(pair) = self.pairs.next(&mut self.records, matcher)? else {
                 return Ok(None);
             };
@@ -450,32 +486,24 @@ impl TableRows {
                 true => finisher.without_id_field().finish(bytes, false),
                 false => finisher.finish(bytes, false),
             });
+            let finished = finished.and_then(|(bytes, id_bytes)| {
+                change = edited::change(&self.plan.root, &pair, &bytes, matcher.existing())?;
+                Ok((bytes, id_bytes))
+            });
             self.record = pair.record;
-            (pair.number, finished, pair.stored.unwrap_or_default())
+            (pair.number, finished)
         } else if self.records.read(&mut self.record)? {
             let finished = (self.encode()).and_then(|bytes| finisher.finish(bytes, !self.has_json));
-            (self.records.number, finished, None)
+            (self.records.number, finished)
         } else {
             return Ok(None);
         };
-        let mut changes = None;
-        let finished = finished.and_then(|(bytes, id_bytes)| {
-            if self.plan.merges {
-                changes = self.differ.changes(
-                    &self.plan.root,
-                    &self.record,
-                    &bytes,
-                    stored.as_deref(),
-                )?;
-            }
-            Ok((bytes, id_bytes))
-        });
         let separator = char::from(self.plan.origin.separator().unwrap_or(b','));
         let shown = || self.record.shown(separator, TEXT_BYTES_MAX);
         Ok(Some(Row {
             line: Some(self.record.line),
             end_offset: self.record.end,
-            changes,
+            change,
             ..Row::new(number, finished, shown)
         }))
     }

@@ -10,6 +10,7 @@ use super::cell::{Classes, Type};
 use super::messages::{self, Loss};
 use super::xlsx::{self, Zone};
 use super::{COLUMNS_MAX, Error, Format, HEADER_BYTES_MAX, Options, Precision, Summary, csv};
+use crate::base::{Header, VERSION};
 use crate::read::Message;
 
 /// The size of one read or write of the spool.
@@ -89,13 +90,8 @@ impl Table {
 
     pub(super) fn finish(self, out: &mut (impl Write + Send)) -> Result<Summary, Error> {
         let survey = self.survey;
-        let mut file = self.spool.into_inner().map_err(io::Error::from)?;
-        file.rewind()?;
-        let mut reader = BufReader::with_capacity(BUFFER_BYTES, file);
-        let mut rows = (0..survey.documents).map(|_| {
-            let document = Document::from_reader(&mut reader).map_err(io::Error::other)?;
-            Ok(survey.row(document))
-        });
+        let file = self.spool.into_inner().map_err(io::Error::from)?;
+        let mut rows = spooled(&file, survey.documents).map(|document| Ok(survey.row(document?)));
         let mut summary = Summary {
             documents: survey.documents,
             notes: survey.notes(),
@@ -106,13 +102,28 @@ impl Table {
             csv::write(out, columns, &mut rows, options)?;
             return Ok(summary);
         };
-        if xlsx::write(out, columns, &mut rows, options, &zone)?.has_dates {
+        let base = survey
+            .base()
+            .map(|header| (header, spooled(&file, survey.documents)));
+        (summary.notes).extend(base.is_some().then(messages::base_recorded));
+        if xlsx::write(out, columns, &mut rows, base, options, &zone)?.has_dates {
             summary.notes.push(messages::dates_in_zone(&zone.name));
             let arguments = ["--timezone".to_owned(), zone.name];
             summary.import_arguments.extend(arguments);
         }
         Ok(summary)
     }
+}
+
+/// The `count` documents of a spool. Reading the first rewinds the file.
+fn spooled(file: &File, count: u64) -> impl Iterator<Item = io::Result<Document>> {
+    let mut reader = BufReader::with_capacity(BUFFER_BYTES, file);
+    (0..count).map(move |index| {
+        if index == 0 {
+            reader.rewind()?;
+        }
+        Document::from_reader(&mut reader).map_err(io::Error::other)
+    })
 }
 
 impl Survey {
@@ -194,6 +205,16 @@ impl Survey {
         row.retain(|(_, value)| omission(value, &self.options).is_none());
         row.sort_unstable_by_key(|(index, _)| *index);
         row
+    }
+
+    /// The header of a workbook's base, if its rows can find their documents again.
+    fn base(&self) -> Option<Header> {
+        let has_id = self.columns.iter().any(|column| column.name == "_id");
+        Some(Header {
+            version: VERSION,
+            source: self.options.source.clone().filter(|_| has_id)?,
+            paths: self.paths.clone(),
+        })
     }
 
     fn notes(&self) -> Vec<Message> {

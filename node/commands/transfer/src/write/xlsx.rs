@@ -1,12 +1,12 @@
-//! Writes the rows of a table as an Excel workbook with one sheet.
+//! Writes the rows of a table as an Excel workbook with one visible sheet.
 //!
 //! A value gets a number, boolean or date cell only if Excel holds it exactly. Every other value gets a text cell.
 
 use std::io::{self, Write};
-use std::ops::RangeInclusive;
+use std::ops::{Range, RangeInclusive};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use bson::Bson;
+use bson::{Bson, Document};
 use jiff::Timestamp;
 use jiff::fmt::temporal::DateTimeParser;
 use jiff::tz::TimeZone;
@@ -14,7 +14,8 @@ use rust_xlsxwriter::{Format, Workbook, Worksheet, XlsxError};
 
 use super::cell::{self, Type};
 use super::table::{Column, Row, Rows};
-use super::{Error, Options, Precision, XLSX_CELL_CHARS_MAX, messages};
+use super::{Error, Options, Precision, XLSX_CELL_CHARS_MAX, base, messages};
+use crate::base::Header;
 
 /// The defined name that holds the time zone of the date cells. Spreadsheets keep it when they save the workbook.
 pub(crate) const ZONE_NAME: &str = "yunbase_timezone";
@@ -22,6 +23,9 @@ pub(crate) const ZONE_NAME: &str = "yunbase_timezone";
 pub(super) const DIGITS_MAX: u32 = 15;
 /// The magnitudes that Excel accepts, apart from zero.
 const MAGNITUDES: RangeInclusive<f64> = 1e-307..=1e307;
+/// The whole numbers that the General format abbreviates although Excel holds them. Only these get the format `0`, which
+/// would hide a fraction that is typed into the cell.
+const ABBREVIATED: Range<f64> = 1e11..1e15;
 const DAY_MS: i64 = 86_400_000;
 /// Excel's day number of 1970-01-01.
 const EPOCH_DAY: i64 = 25_569;
@@ -84,6 +88,7 @@ pub(super) fn write(
     out: &mut (impl Write + Send),
     columns: &[Column],
     rows: Rows<'_>,
+    base: Option<(Header, impl Iterator<Item = io::Result<Document>>)>,
     options: &Options,
     zone: &Zone,
 ) -> Result<Written, Error> {
@@ -108,6 +113,9 @@ pub(super) fn write(
             sheet.write_row(number, &row?)?;
         }
         let written = sheet.written;
+        if let Some((header, documents)) = base {
+            base::write(&mut workbook, &header, documents)?;
+        }
         if written.has_dates {
             let formula = format!("=\"{}\"", zone.name);
             workbook.define_name(ZONE_NAME, &formula).map_err(failed)?;
@@ -187,15 +195,14 @@ impl Sheet<'_> {
         value: &Bson,
         wanted: Type,
     ) -> Result<bool, XlsxError> {
-        let (number, format) = match *value {
+        let number = match *value {
             _ if wanted == Type::Json && self.precision == Precision::Canonical => {
                 return Ok(false);
             }
-            Bson::Int32(number) => (f64::from(number), &self.integer),
-            Bson::Int64(number) if fits_cell(number) => (number as f64, &self.integer),
+            Bson::Int32(number) => f64::from(number),
+            Bson::Int64(number) if fits_cell(number) => number as f64,
             Bson::Double(number) if number.to_bits() == 0 || MAGNITUDES.contains(&number.abs()) => {
-                self.cells.write_number(row, column, number)?;
-                return Ok(true);
+                number
             }
             Bson::Boolean(value) => {
                 self.cells.write_boolean(row, column, value)?;
@@ -206,11 +213,16 @@ impl Sheet<'_> {
                     return Ok(false);
                 };
                 self.written.has_dates = true;
-                (serial, &self.date)
+                (self.cells).write_number_with_format(row, column, serial, &self.date)?;
+                return Ok(true);
             }
             _ => return Ok(false),
         };
-        (self.cells).write_number_with_format(row, column, number, format)?;
+        if number.fract() == 0.0 && ABBREVIATED.contains(&number.abs()) {
+            (self.cells).write_number_with_format(row, column, number, &self.integer)?;
+        } else {
+            self.cells.write_number(row, column, number)?;
+        }
         Ok(true)
     }
 }

@@ -2,18 +2,21 @@
 
 use std::fs::File;
 use std::io::Write;
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use axum::extract::{Request, State};
 use axum::response::Response;
-use bson::RawDocument;
+use bson::{Document, RawDocument};
 use serde::Deserialize;
 use serde_json::json;
 use tokio::runtime::Handle;
 use yunbase_base::ejson::{Dialect, write_document};
 use yunbase_base::roles::{self, Action};
 use yunbase_net::status::status_of;
-use yunbase_transfer::read::{Destination, Existing, Input, Message, Options, Place, inspect_for};
+use yunbase_transfer::read::{
+    Change, Destination, Existing, Input, Message, Options, Place, inspect_for,
+};
 
 use super::error::Error;
 use super::stored::Stored;
@@ -68,8 +71,9 @@ pub(super) async fn respond(
         });
     }
     let spool = transfers.spool.clone();
+    let folder = spool.folder.clone();
     convert::respond(spool, upload, move |file, out| {
-        read(file, &parameters, destination, out)
+        read(file, &parameters, destination, folder, out)
     })
     .await
 }
@@ -78,9 +82,14 @@ fn read(
     file: File,
     parameters: &Parameters,
     destination: Option<Destination>,
+    folder: PathBuf,
     out: &mut impl Write,
 ) -> Result<(), Error> {
-    let options: Options = parse_options(parameters.options.as_deref())?;
+    let options = Options {
+        temporary_directory: Some(folder),
+        ..parse_options(parameters.options.as_deref())?
+    };
+    let merges = (destination.as_ref()).is_some_and(|to| to.existing == Existing::Merge);
     let input = Input::opened(file)?.named(&parameters.name);
     let plan = inspect_for(input, &options, destination)?;
     writeln!(out, "{}", json!({"findings": plan.findings()}))?;
@@ -94,11 +103,14 @@ fn read(
         text.clear();
         let written = row.document.and_then(|bytes| {
             canonical(&bytes, &mut text)?;
-            if let Some(changes) = &row.changes {
-                text.push_str(r#","set":"#);
-                canonical(&changes.set, &mut text)?;
-                text.push_str(r#","null_parents":"#);
-                text.push_str(&json!(changes.null_parents).to_string());
+            if let Some(change) = &row.change {
+                write_change(change, &mut text)?;
+            }
+            if merges
+                && row.line.is_some()
+                && let Some(set) = set_operand(row.change.as_ref(), &bytes)
+            {
+                write_member(r#","null_parents":[],"set":"#, &set, &mut text)?;
             }
             Ok(())
         });
@@ -114,8 +126,50 @@ fn read(
     Ok(())
 }
 
+fn write_change(change: &Change, text: &mut String) -> Result<(), Message> {
+    match change {
+        Change::Unchanged => text.push_str(r#","change":"unchanged""#),
+        Change::Deleted => text.push_str(r#","change":"deleted""#),
+        Change::Edit(edit) => {
+            write_member(r#","change":{"filter":"#, &edit.filter, text)?;
+            write_member(r#","update":"#, &edit.update, text)?;
+            text.push_str(&format!(r#","replace":{}}}"#, edit.is_replacement));
+        }
+    }
+    Ok(())
+}
+
+/// What a merge sets for a table's row, for clients that do not know `change`.
+fn set_operand(change: Option<&Change>, row: &[u8]) -> Option<Document> {
+    match change {
+        Some(Change::Edit(edit)) if edit.is_replacement => None,
+        Some(Change::Edit(edit)) => edit.update.get_document("$set").ok().cloned(),
+        Some(Change::Unchanged | Change::Deleted) => Some(Document::new()),
+        None => {
+            let mut fields = Document::from_reader(row).ok()?;
+            fields.remove("_id")?;
+            let is_path = |name: &String| !name.contains('.') && !name.starts_with('$');
+            fields.keys().all(is_path).then_some(fields)
+        }
+    }
+}
+
+fn invalid(reason: String) -> Message {
+    Message::new("invalid_document", &reason).with("reason", reason)
+}
+
+/// Appends `before`, and then `document`.
+fn write_member(before: &str, document: &Document, text: &mut String) -> Result<(), Message> {
+    text.push_str(before);
+    canonical(
+        &document
+            .to_vec()
+            .map_err(|error| invalid(error.to_string()))?,
+        text,
+    )
+}
+
 fn canonical(document: &[u8], text: &mut String) -> Result<(), Message> {
-    let invalid = |reason: String| Message::new("invalid_document", &reason).with("reason", reason);
     let document = RawDocument::from_bytes(document).map_err(|error| invalid(error.to_string()))?;
     write_document(text, document, Dialect::Canonical).map_err(|error| invalid(error.0))
 }

@@ -12,6 +12,7 @@ use yunbase_base::error_code::ErrorCode;
 use yunbase_base::identity::random_id;
 use yunbase_docdb_core::limits::READ_RESULT_DOCUMENTS_MAX;
 use yunbase_docdb_core::op::{FindOp, Op, OpReply};
+use yunbase_transfer::Source;
 use yunbase_transfer::read::{Collection, Page, Refusal};
 
 use super::error::Limit;
@@ -30,13 +31,40 @@ pub(super) struct Stored {
     pub(super) deadline: Instant,
 }
 
-impl Collection for Stored {
-    fn find(&self, filter: &Document, limit: u64, after: Bytes) -> Result<Page, Refusal> {
+fn unanswered(reason: &str) -> Refusal {
+    io::Error::other(format!("the collection cannot be queried: {reason}")).into()
+}
+
+impl Stored {
+    /// The reply to `op`; `None` if the collection is missing.
+    fn run(&self, op: Op) -> Result<Option<OpReply>, Refusal> {
         let caller = self
             .caller
             .upgrade()
             .filter(|_| Instant::now() < self.deadline);
         let caller = caller.ok_or_else(|| Limit::Time.refusal())?;
+        let call = Call {
+            caller: Caller::clone(&caller),
+            env: self.env.clone(),
+            op,
+            session: None,
+            read_level: ReadLevel::Linearizable,
+            deadline: Instant::now() + QUERY_TIMEOUT,
+            request_id: random_id(),
+        };
+        let task = self.runtime.spawn(self.execute.execute(call));
+        match self.runtime.block_on(task).map_err(io::Error::other)? {
+            Ok(reply) => Ok(Some(reply)),
+            Err(failure) if failure.known_code() == Some(ErrorCode::DatabaseCollectionNotExist) => {
+                Ok(None)
+            }
+            Err(failure) => Err(unanswered(&failure.message)),
+        }
+    }
+}
+
+impl Collection for Stored {
+    fn find(&self, filter: &Document, limit: u64, after: Bytes) -> Result<Page, Refusal> {
         let filter = filter.to_vec().and_then(RawDocumentBuf::from_bytes);
         let find = FindOp {
             filter: filter.map_err(io::Error::other)?,
@@ -44,35 +72,30 @@ impl Collection for Stored {
             after: after.to_vec(),
             ..FindOp::default()
         };
-        let call = Call {
-            caller: Caller::clone(&caller),
-            env: self.env.clone(),
-            op: Op::Find {
-                collection: self.collection.clone(),
-                find,
-            },
-            session: None,
-            read_level: ReadLevel::Linearizable,
-            deadline: Instant::now() + QUERY_TIMEOUT,
-            request_id: random_id(),
-        };
-        let task = self.runtime.spawn(self.execute.execute(call));
-        let reason = match self.runtime.block_on(task).map_err(io::Error::other)? {
-            Ok(OpReply::Found { documents, next }) => {
+        let collection = self.collection.clone();
+        match self.run(Op::Find { collection, find })? {
+            Some(OpReply::Found { documents, next }) => {
                 let documents = documents
                     .into_iter()
                     .map(|document| document.into_bytes().into());
-                return Ok(Page {
+                Ok(Page {
                     documents: documents.collect(),
                     next: next.into(),
-                });
+                })
             }
-            Err(failure) if failure.known_code() == Some(ErrorCode::DatabaseCollectionNotExist) => {
-                return Ok(Page::default());
-            }
-            Err(failure) => failure.message,
-            Ok(_) => "the reply is not a list of documents".to_owned(),
+            Some(_) => Err(unanswered("the reply is not a list of documents")),
+            None => Ok(Page::default()),
+        }
+    }
+
+    fn source(&self) -> Result<Option<Source>, Refusal> {
+        let Some(OpReply::Described { documents }) = self.run(Op::ListCollections)? else {
+            return Err(unanswered("the reply is not a list of collections"));
         };
-        Err(io::Error::other(format!("the collection cannot be queried: {reason}")).into())
+        let known = documents
+            .iter()
+            .map(|one| Document::from_reader(one.as_bytes()));
+        let known: Vec<Document> = known.collect::<Result<_, _>>().map_err(io::Error::other)?;
+        Ok(Source::find(&known, &self.collection))
     }
 }

@@ -59,7 +59,8 @@ async fn described(
     }
 }
 
-async fn openid_fields(
+/// The paths of the fields of a collection that are known to hold an openid.
+pub async fn openid_fields(
     store: &SystemStore,
     scope: &Scope,
     collection: &str,

@@ -480,3 +480,22 @@ pub(super) fn date_order(field: &str, order: DateOrder) -> Message {
         order
     )
 }
+
+pub(super) fn id_repeated(first: u64, line: u64, id: &str) -> Message {
+    message!(
+        "id_repeated",
+        "lines {first} and {line} have the same _id {id:?}, so one would overwrite the other; clear or change the _id of a new row, or remove one of the rows",
+        first,
+        line,
+        id
+    )
+}
+
+pub(super) fn columns_numbered(column: &str) -> Message {
+    let column = excerpt(column);
+    message!(
+        "columns_numbered",
+        "numbered columns such as {column:?} become separate fields, not the elements of an array; to get an array, import a JSON export, or put a JSON array into one column and declare it with --types COLUMN:json",
+        column
+    )
+}

@@ -99,6 +99,11 @@ fn field(name: String, columns: Vec<usize>, paths: &[Vec<String>], depth: usize)
     }
 }
 
+/// Whether a name is like `images[0]` or `images.0`, as other programs name the first element of an array.
+pub(super) fn is_first_element(name: &str) -> bool {
+    name.contains("[0]") || name.split('.').skip(1).any(|part| part == "0")
+}
+
 /// Whether a column of this name holds codes, even if all of them look like numbers.
 pub(super) fn is_code_name(name: &str) -> bool {
     let last = name.rsplit('.').next().unwrap_or(name).to_lowercase();

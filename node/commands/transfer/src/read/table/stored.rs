@@ -2,19 +2,26 @@
 //!
 //! A cell that shows the stored value gives exactly that value, and any other cell takes the type of its field. The table
 //! is read once to learn the types and once to check every cell, so a cell that does not fit refuses the whole file.
+//! If a workbook has a base, "stored" means as it was at the export.
 //! A declared or inferred type takes precedence, except that inference leaves `_id` alone, so that rows find their documents.
 
 mod assemble;
+mod base;
+#[cfg(test)]
+mod base_tests;
 mod check;
 mod compare;
+mod ids;
 mod kinds;
 mod learn;
 mod lookup;
 mod messages;
+mod moment;
+mod pattern;
+#[cfg(test)]
+mod spelling_tests;
 #[cfg(test)]
 mod tests;
-
-use std::collections::BTreeSet;
 
 use bson::spec::ElementType;
 use bson::{Bson, Document};
@@ -23,13 +30,17 @@ use super::delimited::is_guarded;
 use super::record::{Cell, Record};
 use super::survey::Reading;
 use super::{TablePlan, encode};
+use crate::base::value_at;
 use crate::read::finish::invalid_document;
 use crate::read::types::Style;
 use crate::read::{Destination, Existing, Message, Reformatted, Refusal, Zone};
+pub(super) use base::Base;
 use compare::Likeness;
+use ids::IdForms;
 use kinds::Kinds;
 pub(super) use learn::Sample;
 pub(super) use lookup::{Pair, Pairs, key};
+use pattern::Fit;
 
 /// What is known about the fields of a table in its destination.
 pub(super) struct Matcher {
@@ -38,8 +49,8 @@ pub(super) struct Matcher {
     columns: Vec<Column>,
     /// The index of `_id` in `columns`.
     id: Option<usize>,
-    /// The lengths of stored ids that are digits with a leading zero.
-    padded_id_lengths: BTreeSet<usize>,
+    id_forms: IdForms,
+    base: Option<Base>,
     reformatted: Option<Reformatted>,
     /// The apostrophes of an export are still there, although the byte order mark is not.
     has_guards: bool,
@@ -84,6 +95,10 @@ enum Meaning<'a> {
     /// Nothing, although a value is stored.
     Cleared,
     Edited(Bson),
+    /// An edited date or time, written like the other texts of its field.
+    Respelled(Bson),
+    /// One that cannot be written that way.
+    Misfit(Bson),
     /// What it would be in an empty collection.
     Plain,
 }
@@ -93,7 +108,7 @@ impl Meaning<'_> {
         match self {
             Self::Unchanged(value) | Self::Restored(value) => Ok(value.cloned()),
             Self::Cleared => Ok(None),
-            Self::Edited(value) => Ok(Some(value)),
+            Self::Edited(value) | Self::Respelled(value) | Self::Misfit(value) => Ok(Some(value)),
             Self::Plain => encode::value(cell, reading),
         }
     }
@@ -133,17 +148,14 @@ impl Column {
     }
 }
 
-fn value_at<'a>(document: &'a Document, path: &[String]) -> Option<&'a Bson> {
-    let (first, rest) = path.split_first()?;
-    (rest.iter()).try_fold(document.get(first)?, |value, name| {
-        value.as_document()?.get(name)
-    })
-}
-
 impl Matcher {
     /// Whether the collection decides the type of a column.
     pub(super) fn is_typed(&self, column: usize) -> bool {
         self.columns[column].is_typed()
+    }
+
+    pub(super) fn existing(&self) -> Existing {
+        self.destination.existing
     }
 
     /// The document of a row as BSON, and whether it has its final `_id`.
@@ -262,6 +274,16 @@ impl Matcher {
                 &column.style.zone.name(),
             ));
         }
-        kinds::convert(cell, line, old, column).map(Meaning::Edited)
+        let value = kinds::convert(cell, line, old, column)?;
+        let fit = match (value.as_str(), column.kinds.pattern()) {
+            _ if self.reformatted == Some(Reformatted::Import) => Fit::AsTyped,
+            (Some(text), Some(pattern)) => pattern.fit(text, column.style.order),
+            _ => Fit::AsTyped,
+        };
+        Ok(match fit {
+            Fit::AsTyped => Meaning::Edited(value),
+            Fit::Respelled(text) => Meaning::Respelled(text.into()),
+            Fit::Misfit => Meaning::Misfit(value),
+        })
     }
 }

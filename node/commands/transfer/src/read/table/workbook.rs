@@ -6,15 +6,16 @@ use calamine::{DataRef, Dimensions, Reader as _, SheetType, SheetVisible, Xlsx};
 use zip::ZipArchive;
 
 use super::messages;
+use crate::base::SHEET_NAME;
 use crate::read::input::Raw;
 use crate::read::signature::unsupported;
 use crate::read::{Findings, Input, Options, Refusal, Zone};
 use crate::write::ZONE_NAME;
 
 /// The largest workbook file.
-const FILE_MIB_MAX: u64 = 100;
+const FILE_MIB_MAX: u64 = 200;
 /// The most that all parts of a workbook may hold uncompressed.
-const CONTENT_MIB_MAX: u64 = 1024;
+pub(super) const CONTENT_MIB_MAX: u64 = 1024;
 /// The same for the parts that are held in memory: all XML but the sheets, chiefly shared strings and styles.
 const SHARED_MIB_MAX: u64 = 128;
 
@@ -34,6 +35,12 @@ pub(super) fn exported_zone(input: &Input) -> Result<Option<Zone>, Refusal> {
     Ok(defined.and_then(|(_, formula)| formula.trim_matches('"').parse().ok()))
 }
 
+/// Whether an export has recorded its base in the workbook.
+pub(super) fn has_base(input: &Input) -> Result<bool, Refusal> {
+    let names = open(input)?.sheet_names();
+    Ok(names.iter().any(|name| name == SHEET_NAME))
+}
+
 /// The name of the sheet to read.
 pub(super) fn choose_sheet(
     input: &Input,
@@ -45,7 +52,7 @@ pub(super) fn choose_sheet(
     (findings.notes).extend(has_pictures.then(messages::pictures_skipped));
     let mut workbook = open(input)?;
     let mut sheets = workbook.sheets_metadata().to_vec();
-    sheets.retain(|sheet| sheet.typ == SheetType::WorkSheet);
+    sheets.retain(|sheet| sheet.typ == SheetType::WorkSheet && sheet.name != SHEET_NAME);
     let (mut visible, mut hidden) = (Vec::new(), Vec::new());
     for sheet in &sheets {
         if has_data(&mut workbook, &sheet.name)? {

@@ -3,7 +3,7 @@ import { useState } from 'react';
 import { useTranslation } from 'react-i18next';
 import { call } from '@/api/call';
 import { useCall, useChange } from '@/api/hooks';
-import type { EndUser, ErasedCollection } from '@/api/types';
+import type { EndUser, ErasedCollection, UserMentions } from '@/api/types';
 import { useAccess } from '@/app/access';
 import { notify } from '@/app/notify';
 import { Section } from '@/app/Page';
@@ -29,11 +29,14 @@ export function PersonalData({ user, onErased }: { user: EndUser; onErased: () =
   const [isErasing, setErasing] = useState(false);
   const [isExporting, setExporting] = useState(false);
   const [error, setError] = useState<unknown>();
+  const [omitted, setOmitted] = useState<UserMentions[]>([]);
   const save = async () => {
     setExporting(true);
     setError(undefined);
     try {
-      saveFile(`user-${user.uid}.zip`, await exportUser(env, user.uid));
+      const { archive, mentions } = await exportUser(env, user.uid);
+      saveFile(`user-${user.uid}.zip`, archive);
+      setOmitted(mentions);
     } catch (cause) {
       setError(cause);
     } finally {
@@ -55,6 +58,7 @@ export function PersonalData({ user, onErased }: { user: EndUser; onErased: () =
       }
     >
       <p>{t('text')}</p>
+      <Mentions title={t('notExported')} mentions={omitted} />
       {error instanceof ExportTooLarge ? (
         <Note tone="warn">{t('tooLarge', { mib: FILE_BYTES_MAX >> 20 })}</Note>
       ) : (
@@ -62,6 +66,20 @@ export function PersonalData({ user, onErased }: { user: EndUser; onErased: () =
       )}
       {isErasing && <Erase user={user} onClose={() => setErasing(false)} onDone={onErased} />}
     </Section>
+  );
+}
+
+/** The documents that name the user in another field than her own `_openid`. */
+function Mentions({ title, mentions }: { title: string; mentions: readonly UserMentions[] }) {
+  const { t } = useTranslation('users', { keyPrefix: 'personal' });
+  if (mentions.length === 0) return null;
+  const lines = mentions.map(({ collection, documents, isCounted, fields }) =>
+    t(isCounted ? 'mentions' : 'mentionsUncounted', { collection, documents, fields: fields.join(', ') }),
+  );
+  return (
+    <Note tone="warn">
+      <Text lines>{[title, ...lines].join('\n')}</Text>
+    </Note>
   );
 }
 
@@ -76,6 +94,8 @@ function Erase({ user, onClose, onDone }: { user: EndUser; onClose: () => void; 
     { env, user: user.uid, dryRun: true },
     { timeoutMs: TIMEOUT_MS },
   );
+  // A kept document still names the user in its other fields.
+  const withKept = useCall('PersonalData/EraseUser', keep.length > 0 ? { env, user: user.uid, keep, dryRun: true } : undefined, { timeoutMs: TIMEOUT_MS });
   const erase = useChange(() => call('PersonalData/EraseUser', { env, user: user.uid, keep }, { timeoutMs: TIMEOUT_MS }), {
     refreshes: ['Auth/ListUsers', 'Audit/ReadAudit'],
     onDone: ({ silentNodes }) => {
@@ -124,6 +144,8 @@ function Erase({ user, onClose, onDone }: { user: EndUser; onClose: () => void; 
               { id: 'treatment', title: t('treatment'), render: treatment },
             ]}
           />
+          <Mentions title={t('notErased')} mentions={(withKept.data ?? data).mentions ?? []} />
+          {data.wasDisabled && <Note tone="warn">{t('banLifted')}</Note>}
           <Note>{data.functions.length > 0 ? t('functions', { list: data.functions.join(', ') }) : t('noFunctions')}</Note>
         </>
       )}

@@ -2,6 +2,7 @@
 import { call } from '@/api/call';
 import { unreachable } from '@/api/error';
 import { nodes } from '@/api/nodes';
+import type { UserMentions } from '@/api/types';
 
 /** The archive is built in the page's memory. */
 export const FILE_BYTES_MAX = 256 << 20;
@@ -22,7 +23,9 @@ async function content(env: string, path: string): Promise<Uint8Array> {
   return new Uint8Array(await response.arrayBuffer());
 }
 
-export async function exportUser(env: string, user: string): Promise<Blob> {
+/** The archive, and the documents that name the user but are not in it. */
+export async function exportUser(env: string, user: string): Promise<{ archive: Blob; mentions: UserMentions[] }> {
+  const mentions: UserMentions[] = [];
   const lines: string[] = [];
   const files: { _id: string; size: number }[] = [];
   let after = '';
@@ -32,6 +35,8 @@ export async function exportUser(env: string, user: string): Promise<Blob> {
       lines.push(`{"collection":${JSON.stringify(page.collection)},"document":${document}}\n`);
       if (page.collection === '_sys.files') files.push(JSON.parse(document));
     }
+    // A node of an earlier release sends none.
+    mentions.push(...(page.mentions ?? []));
     after = page.next;
   } while (after);
   if (files.reduce((bytes, { size }) => bytes + size, 0) > FILE_BYTES_MAX) throw new ExportTooLarge();
@@ -42,5 +47,6 @@ export async function exportUser(env: string, user: string): Promise<Blob> {
     if (!path.endsWith('/')) entries[entryName(path) + (isFolderToo(path) ? '%' : '')] = await content(env, path);
   }
   const { zipSync } = await import('fflate');
-  return new Blob([zipSync(entries, { level: 0 }) as Uint8Array<ArrayBuffer>], { type: 'application/zip' });
+  const archive = new Blob([zipSync(entries, { level: 0 }) as Uint8Array<ArrayBuffer>], { type: 'application/zip' });
+  return { archive, mentions };
 }

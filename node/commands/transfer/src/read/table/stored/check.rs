@@ -6,9 +6,10 @@ use bson::{Bson, Document};
 
 use super::kinds::name_of;
 use super::{Column, Matcher, Meaning, Pairs, messages};
+use crate::read::change::is_identical;
 use crate::read::message::LISTED_MAX;
-use crate::read::table::changes::is_identical;
 use crate::read::table::record::Record;
+use crate::read::table::repeats::Repeats;
 use crate::read::table::survey::Reading;
 use crate::read::table::{DataRecords, shape};
 use crate::read::{Existing, Findings, Message, Refusal};
@@ -19,9 +20,10 @@ impl Matcher {
         &self,
         mut records: DataRecords,
         readings: &[Reading],
+        mut repeats: Option<&mut Repeats>,
         findings: &mut Findings,
     ) -> Result<(), Refusal> {
-        let (mut pairs, mut existing, mut new) = (Pairs::default(), 0, 0);
+        let (mut pairs, mut existing, mut new, mut deleted) = (Pairs::default(), 0, 0, 0);
         let (mut effects, mut dropped) = (Effects::default(), Dropped::new(&self.columns));
         while let Some(pair) = pairs.next(&mut records, self)? {
             if !shape::fits(&pair.record, readings.len()) {
@@ -29,9 +31,18 @@ impl Matcher {
             }
             let stored = pair.stored?;
             let stored = stored.as_deref();
-            existing += u64::from(stored.is_some());
-            new += u64::from(stored.is_none());
-            self.check_row(&pair.record, stored, readings, &mut effects)?;
+            match (stored, pair.current.as_deref()) {
+                (None, _) => new += 1,
+                (Some(_), None) => deleted += 1,
+                (Some(stored), Some(current)) => {
+                    existing += 1;
+                    self.add_later_changes(stored, current, &mut effects.later);
+                }
+            }
+            let id = self.check_row(&pair.record, stored, readings, &mut effects)?;
+            if let (Some(id), Some(repeats)) = (id, &mut repeats) {
+                repeats.add(&id, pair.record.line)?;
+            }
             if let (Some(stored), Existing::Replace) = (stored, self.destination.existing) {
                 dropped.add(stored, &mut Vec::new());
             }
@@ -50,26 +61,56 @@ impl Matcher {
             .map(|(name, cells)| format!("{name}: {cells}"));
         let notes = &mut findings.notes;
         notes.push(messages::rows_matched(existing, new));
+        let lacks_id = self.id.is_none() && self.existing() != Existing::Keep;
+        notes.extend((lacks_id && new > 0).then(|| messages::id_column_missing(new)));
         notes.extend(listing(changed, messages::cells_changed));
+        notes.extend(effects.later.note(messages::base_changed));
+        notes.extend((deleted > 0).then(|| messages::base_deleted(deleted)));
+        notes.extend(effects.respelled.note(messages::cells_respelled));
+        notes.extend(effects.first_misfit.map(|(line, column, value)| {
+            messages::cells_misfit(line, &column.name, &value, effects.misfits)
+        }));
         notes.extend(effects.restored.note(messages::cells_restored));
         notes.extend(effects.cleared.note(messages::cells_empty));
         notes.extend(listing(dropped.names, messages::fields_dropped));
         Ok(())
     }
 
+    /// Counts the cells whose fields have changed in the collection since the export.
+    fn add_later_changes<'a>(
+        &'a self,
+        stored: &Document,
+        current: &Document,
+        later: &mut Tally<'a>,
+    ) {
+        for column in self.columns.iter().filter(|_| self.base.is_some()) {
+            if !is_identical(column.value(stored), column.value(current)) {
+                later.add(column);
+            }
+        }
+    }
+
+    /// Returns the `_id` of the row.
     fn check_row<'a>(
         &'a self,
         record: &Record,
         stored: Option<&Document>,
         readings: &[Reading],
         effects: &mut Effects<'a>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<Option<Bson>, Refusal> {
+        let mut id = None;
         let existing = self.destination.existing;
         let merges = existing == Existing::Merge;
         for (index, column) in self.columns.iter().enumerate() {
             let meaning = self.meaning(index, record, stored)?;
             match meaning {
                 Meaning::Restored(_) => effects.restored.add(column),
+                Meaning::Respelled(_) => effects.respelled.add(column),
+                Meaning::Misfit(_) => {
+                    let first = || (record.line, column, record.cell(column.index).to_text());
+                    effects.first_misfit.get_or_insert_with(first);
+                    effects.misfits += 1;
+                }
                 Meaning::Cleared if merges => effects.cleared.add(column),
                 _ => {}
             }
@@ -78,7 +119,11 @@ impl Matcher {
             else {
                 continue;
             };
-            if Some(index) == self.id || (merges && value.is_none()) {
+            if Some(index) == self.id {
+                id = value;
+                continue;
+            }
+            if merges && value.is_none() {
                 continue;
             }
             let Some(stored) = stored.filter(|_| existing != Existing::Keep) else {
@@ -95,7 +140,7 @@ impl Matcher {
                 effects.changed.add(column);
             }
         }
-        Ok(())
+        Ok(id)
     }
 
     fn has_columns_below(&self, parent: &Column) -> bool {
@@ -119,6 +164,11 @@ struct Effects<'a> {
     changed: Tally<'a>,
     restored: Tally<'a>,
     cleared: Tally<'a>,
+    later: Tally<'a>,
+    respelled: Tally<'a>,
+    misfits: u64,
+    /// Its line, column and text.
+    first_misfit: Option<(u64, &'a Column, String)>,
 }
 
 /// The number of cells in each column that a note is about.

@@ -5,13 +5,12 @@ use std::borrow::Cow;
 use bson::Bson;
 use yunbase_base::ejson::to_relaxed;
 
-use super::Column;
 use super::kinds::{as_double, is_abbreviated, is_padded, number, same_number};
-use crate::read::dates::{self, MONTHS};
+use super::{Column, moment};
 use crate::read::table::delimited::is_guarded;
 use crate::read::table::record::Cell;
 use crate::read::types::Type;
-use crate::read::{Decimal, numbers};
+use crate::read::{Decimal, dates, numbers};
 
 /// The significant digits that a spreadsheet keeps.
 const KEPT_DIGITS: usize = 15;
@@ -88,7 +87,7 @@ pub(super) fn likeness(cell: Cell<&str>, stored: &Bson, column: &Column) -> Like
             // A text cell of a workbook is never converted, but a time cell is read as text too.
             let is_time = text.as_bytes().get(2) == Some(&b':') && text.matches(':').count() == 2;
             (is_native || is_time || !column.is_sheet)
-                .then(|| of_converted_text(cell, text.trim(), stored.trim()))?
+                .then(|| of_converted_text(cell, text.trim(), stored.trim(), column))?
         }),
         Bson::Boolean(_) => text.eq_ignore_ascii_case(&shown).then_some(Likeness::Same),
         Bson::DateTime(stored) => of_date(cell, &text, *stored, column),
@@ -119,7 +118,12 @@ fn of_text(cell: Cell<&str>, text: &str, stored: &str) -> Option<Likeness> {
 }
 
 /// Compares text with what a spreadsheet saves after taking it for a number, a boolean or a date.
-fn of_converted_text(cell: Cell<&str>, text: &str, stored: &str) -> Option<Likeness> {
+fn of_converted_text(
+    cell: Cell<&str>,
+    text: &str,
+    stored: &str,
+    column: &Column,
+) -> Option<Likeness> {
     if matches!(text, "TRUE" | "FALSE") || matches!(cell, Cell::Bool(_)) {
         return text
             .eq_ignore_ascii_case(stored)
@@ -137,11 +141,11 @@ fn of_converted_text(cell: Cell<&str>, text: &str, stored: &str) -> Option<Liken
             }
         }
     }
-    is_same_date(text, stored).then_some(Likeness::Reformatted)
+    moment::can_denote(text, stored, column.style.order).then_some(Likeness::Reformatted)
 }
 
 /// The numbers that a spreadsheet may take `text` for.
-fn quantities(text: &str) -> impl Iterator<Item = f64> {
+pub(super) fn quantities(text: &str) -> impl Iterator<Item = f64> {
     let negative = text
         .strip_prefix('(')
         .and_then(|rest| rest.strip_suffix(')'));
@@ -231,10 +235,6 @@ fn of_date(
     );
     let is_cut_to =
         |unit_ms: i64| new % unit_ms == 0 && (-500..unit_ms).contains(&old.saturating_sub(new));
-    // Offsets are multiples of 15 minutes. A person who moves a time seldom keeps its odd seconds.
-    let shift_seconds = new.div_euclid(1000).abs_diff(old.div_euclid(1000));
-    let is_shifted =
-        shift_seconds.is_multiple_of(900) && shift_seconds < 86_400 && old % 60_000 != 0;
     match cell {
         _ if new == old => Some(Likeness::Same),
         // An exported date that is still in its own form has not been converted.
@@ -242,9 +242,6 @@ fn of_date(
         // The format of a date cell hides the milliseconds, and LibreOffice can show 08:00:00 as 07:59:59.
         Cell::Text(_) if old.saturating_sub(new) == 1000 => Some(Likeness::Reformatted),
         _ if is_cut_to(1000) => Some(Likeness::Close),
-        _ if is_shifted && shift_seconds > 0 && !column.is_zone_certain => {
-            Some(Likeness::Reformatted)
-        }
         Cell::Text(_) if is_cut_to(60_000) => Some(Likeness::Reformatted),
         _ => None,
     }
@@ -283,52 +280,4 @@ fn has_lost_characters(text: &str, stored: &str) -> bool {
         }
     }
     has_lost && rest.next().is_none()
-}
-
-/// Whether two texts are one date or time in different formats. One of them may lack a part, such as the year.
-fn is_same_date(text: &str, stored: &str) -> bool {
-    let format = |text: &str| text.replace(|next: char| next.is_ascii_digit(), "0");
-    let (Some(one), Some(other)) = (date_parts(text), date_parts(stored)) else {
-        return false;
-    };
-    let (fewer, mut more) = if one.len() < other.len() {
-        (one, other)
-    } else {
-        (other, one)
-    };
-    let has_all = fewer.iter().all(|part| {
-        let position = more.iter().position(|other| other == part);
-        position
-            .map(|position| more.swap_remove(position))
-            .is_some()
-    });
-    has_all && more.len() <= 1 && format(text) != format(stored)
-}
-
-/// The numbers other than zero in a date or a time, without centuries and with hours from 0 to 11.
-fn date_parts(text: &str) -> Option<Vec<u32>> {
-    const MARKS: [char; 5] = ['-', '/', ':', '年', '月'];
-    const BYTES_MAX: usize = 40;
-    if text.len() > BYTES_MAX || !(text.contains(MARKS) || text.contains(char::is_alphabetic)) {
-        return None;
-    }
-    let is_separator = |next: char| MARKS.contains(&next) || " .,T日".contains(next);
-    let (mut parts, mut has_hour) = (Vec::new(), false);
-    for piece in text.split_inclusive(is_separator) {
-        let word = piece.trim_end_matches(is_separator).to_ascii_lowercase();
-        let is_hour = piece.ends_with(':') && !has_hour;
-        has_hour |= is_hour;
-        parts.push(match word.parse::<u32>() {
-            Ok(hour) if is_hour => hour % 12,
-            Ok(number) if word.len() <= 4 => number % 100,
-            _ if matches!(&*word, "" | "am" | "pm") => continue,
-            _ => {
-                1 + MONTHS
-                    .iter()
-                    .position(|month| word.len() >= 3 && month.starts_with(&word))?
-                    as u32
-            }
-        });
-    }
-    (parts.len() > 1).then(|| parts.into_iter().filter(|part| *part > 0).collect())
 }

@@ -3,6 +3,7 @@
 use bson::Bson;
 use bson::spec::ElementType;
 
+use super::pattern::Pattern;
 use super::{Column, messages};
 use crate::read::table::messages::digits_lost;
 use crate::read::table::record::Cell;
@@ -19,6 +20,8 @@ pub(super) struct Kinds {
     number_types: Vec<ElementType>,
     /// Apps store `""` for a missing value of any type, so it counts only if there is nothing else.
     has_empty_text: bool,
+    /// The way in which all other texts write a date or a time, if they do.
+    pattern: Option<Pattern>,
 }
 
 pub(super) fn kind_of(value: &Bson) -> ElementType {
@@ -41,6 +44,13 @@ pub(super) fn name_of(kind: ElementType) -> &'static str {
 impl Kinds {
     pub(super) fn add(&mut self, value: &Bson) {
         let kind = kind_of(value);
+        if let Some(text) = value.as_str().filter(|text| !text.is_empty()) {
+            self.pattern = match &self.pattern {
+                Some(pattern) => Pattern::of(text).and_then(|own| pattern.joined(&own)),
+                None if self.kinds.contains(&kind) => None,
+                None => Pattern::of(text),
+            };
+        }
         if value.as_str() == Some("") {
             self.has_empty_text = true;
         } else if kind != ElementType::Null && !self.kinds.contains(&kind) {
@@ -56,6 +66,10 @@ impl Kinds {
             [] if self.has_empty_text => &[ElementType::String],
             kinds => kinds,
         }
+    }
+
+    pub(super) fn pattern(&self) -> Option<&Pattern> {
+        self.pattern.as_ref()
     }
 
     pub(super) fn is_empty(&self) -> bool {

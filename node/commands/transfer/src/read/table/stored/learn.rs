@@ -5,27 +5,26 @@ use std::collections::{BTreeSet, HashSet};
 use bson::spec::ElementType;
 use bson::{Bson, Document, doc};
 
-use super::kinds::{Kinds, NUMBER, is_padded};
-use super::{Column, Inferred, Matcher, Pairs, compare, messages};
+use super::ids::IdForms;
+use super::kinds::{Kinds, NUMBER};
+use super::{Base, Column, Inferred, Matcher, Pairs, compare, messages};
 use crate::read::destination::Found;
 use crate::read::table::delimited::is_guarded;
 use crate::read::table::record::Cell;
 use crate::read::table::survey::{Context, Survey};
 use crate::read::table::{DataRecords, names, shape, unanimous};
 use crate::read::types::Type;
-use crate::read::{Destination, Findings, Refusal, Zone};
+use crate::read::{Destination, Existing, Findings, Refusal, Zone};
 
 /// The documents that are read for their types, besides those that the table names.
 const SAMPLE_DOCUMENTS: usize = 1000;
 /// The fields in one search for values that the sample lacks, and the documents that it returns.
 const SEARCHED_FIELDS_MAX: usize = 500;
 const SEARCHED_DOCUMENTS: usize = 20;
-/// A longer id does not survive as a number at all.
-const PADDED_ID_BYTES_MAX: usize = 32;
 
 /// The first documents of a collection that has some.
 pub(in crate::read::table) struct Sample {
-    destination: Destination,
+    pub(in crate::read::table) destination: Destination,
     found: Found,
 }
 
@@ -106,11 +105,13 @@ impl Sample {
         mut records: DataRecords,
         surveys: &[Survey],
         zone: Option<&Zone>,
+        base: Option<Base>,
         context: &Context<'_>,
         findings: &mut Findings,
     ) -> Result<Matcher, Refusal> {
         let is_complete = self.found.is_complete;
         let mut matcher = self.into_matcher(surveys, zone, context)?;
+        matcher.base = base;
         let mut notations: Vec<Notation> = matcher.columns.iter().map(Notation::new).collect();
         let mut pairs = Pairs::default();
         while let Some(pair) = pairs.next(&mut records, &matcher)? {
@@ -197,15 +198,19 @@ impl Sample {
             .documents
             .iter()
             .filter_map(|document| document.get("_id")?.as_str());
-        let padded = ids.filter(|id| is_padded(id) && id.bytes().all(|byte| byte.is_ascii_digit()));
+        let mut id_forms = IdForms::default();
+        for id in ids {
+            match self.destination.existing {
+                Existing::Keep => id_forms.add_padded(id),
+                Existing::Replace | Existing::Merge => id_forms.add(id),
+            }
+        }
         let mut matcher = Matcher {
             destination: self.destination,
             columns,
             id,
-            padded_id_lengths: padded
-                .map(str::len)
-                .filter(|length| *length <= PADDED_ID_BYTES_MAX)
-                .collect(),
+            id_forms,
+            base: None,
             reformatted: options.reformatted,
             has_guards: false,
             has_empty_cells: false,

@@ -1,6 +1,6 @@
 //! Finds the stored document of each row, for many rows at a time.
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::{HashMap, HashSet, VecDeque};
 use std::sync::Arc;
 
 use bson::{Bson, Document, RawBson, doc};
@@ -9,6 +9,7 @@ use yunbase_docdb_core::value::key::encoded;
 
 use super::compare::{Likeness, likeness};
 use super::{Column, Matcher, kinds, messages};
+use crate::read::destination::FOUND_BYTES_MAX;
 use crate::read::table::delimited::is_guarded;
 use crate::read::table::record::{Cell, Record};
 use crate::read::table::{DataRecords, encode};
@@ -23,8 +24,11 @@ const BATCH_BYTES_MAX: usize = 1 << 20;
 pub(in crate::read::table) struct Pair {
     pub(in crate::read::table) number: u64,
     pub(in crate::read::table) record: Record,
-    /// An error if the row fits several documents.
+    /// The document that the cells are compared with: the workbook's base of the row, or else `current`. An error if the row
+    /// fits several documents.
     pub(in crate::read::table) stored: Result<Option<Arc<Document>>, Refusal>,
+    /// The document as it is in the collection.
+    pub(in crate::read::table) current: Option<Arc<Document>>,
 }
 
 /// The rows that have been read ahead.
@@ -69,26 +73,38 @@ impl Pairs {
                 column.map_or(Vec::new(), |column| possible_ids(record, column, matcher))
             })
             .collect();
-        let (all, mut stored) = (ids.concat(), HashMap::new());
+        let (all, mut current) = (ids.concat(), HashMap::new());
+        let base_bytes = matcher
+            .base
+            .as_ref()
+            .map_or(0, |base| base.size_bytes(&all));
         if !all.is_empty() {
-            let limit = all.len() + 1;
-            let found = matcher
-                .destination
-                .find(&doc! {"_id": {"$in": all}}, limit)?;
-            if !found.is_complete && count > 1 {
+            let filter = doc! {"_id": {"$in": all.clone()}};
+            let found = matcher.destination.find(&filter, all.len() + 1)?;
+            if (!found.is_complete || base_bytes > FOUND_BYTES_MAX) && count > 1 {
                 self.halvings += 1;
                 return Ok(());
             }
             let keyed = |document: Document| Some((key(document.get("_id")?)?, Arc::new(document)));
-            stored.extend(found.documents.into_iter().filter_map(keyed));
+            current.extend(found.documents.into_iter().filter_map(keyed));
+        }
+        let mut stored = current.clone();
+        if let Some(base) = &matcher.base {
+            for key in all.iter().filter_map(key).collect::<HashSet<_>>() {
+                let document = base.document(&key, current.get(&key).map(Arc::as_ref))?;
+                stored.extend(document.map(|document| (key, Arc::new(document))));
+            }
         }
         for ((number, record), ids) in self.waiting.drain(..count).zip(ids) {
             let found = ids.iter().filter_map(|id| stored.get(&key(id)?));
             let stored = column.map_or(Ok(None), |column| closest(found, &record, column, matcher));
+            let found = stored.as_ref().ok().and_then(Option::as_ref);
+            let current = found.and_then(|found| current.get(&key(found.get("_id")?)?));
             self.ready.push_back(Pair {
                 number,
                 record,
                 stored,
+                current: current.cloned(),
             });
         }
         Ok(())
@@ -114,10 +130,8 @@ fn possible_ids(record: &Record, column: &Column, matcher: &Matcher) -> Vec<Bson
         ids.extend(style.parse(&text, Type::Date));
         ids.extend(evident_bool(&text).map(Bson::Boolean));
         ids.extend(json::cell(&text));
-        if text.bytes().all(|byte| byte.is_ascii_digit()) {
-            let lengths = matcher.padded_id_lengths.range(text.len() + 1..);
-            ids.extend(lengths.map(|&length| Bson::from(format!("{text:0>length$}"))));
-        }
+        let originals = matcher.id_forms.originals(&text);
+        ids.extend(originals.into_iter().map(Bson::from));
     }
     ids.retain(|id| match id {
         _ if text.len() > ID_BYTES_MAX => false,
@@ -150,7 +164,7 @@ fn closest<'a>(
         .filter_map(|document| Some((likeness(cell, document.get("_id")?, column), document)))
         .filter(|(likeness, _)| *likeness <= worst)
         .collect();
-    ranked.sort_by_key(|(likeness, _)| *likeness);
+    ranked.sort_by_key(|(likeness, document)| (*likeness, Arc::as_ptr(document)));
     ranked.dedup_by_key(|(_, document)| Arc::as_ptr(document));
     match ranked.as_slice() {
         [(one, _), (other, _), ..] if one == other => Err(messages::id_ambiguous(

@@ -1,5 +1,7 @@
 //! The refusals and notes of an import into a collection that has documents.
 
+use std::fmt::Display;
+
 use crate::read::Message;
 use crate::read::message::{excerpt, excerpts, message};
 
@@ -146,5 +148,71 @@ pub(super) fn fields_dropped(fields: &[String]) -> Message {
         "fields_dropped",
         "replacing removes the stored fields {fields:?}, which have no column; use --conflict merge to keep them",
         fields
+    )
+}
+
+pub(super) fn id_column_missing(count: u64) -> Message {
+    message!(
+        "id_column_missing",
+        "the table has no _id column, so no stored document is changed, and all {count} rows are added as new documents; to edit documents, export _id too, or name its column with --id-field",
+        count
+    )
+}
+
+pub(super) fn cells_respelled(count: u64, columns: &[String]) -> Message {
+    let columns = excerpts(columns);
+    message!(
+        "cells_respelled",
+        "dates and times are written like the other texts of their fields ({count} in {columns:?}); use --types COLUMN:string to store them as they are",
+        count,
+        columns
+    )
+}
+
+pub(super) fn cells_misfit(line: u64, field: &str, value: &str, count: u64) -> Message {
+    let (field, value) = (excerpt(field), excerpt(value));
+    message!(
+        "cells_misfit",
+        "line {line}: column {field:?} has {value:?}, which is stored as it is, although the other texts of the field write dates or times differently, so queries may miss it (such cells: {count}); write it like them",
+        line,
+        field,
+        value,
+        count
+    )
+}
+
+pub(super) fn base_changed(count: u64, columns: &[String]) -> Message {
+    let columns = excerpts(columns);
+    message!(
+        "base_changed",
+        "values that have changed in the collection since the export are kept ({count} in {columns:?}); use --ignore-base to overwrite them with the cells",
+        count,
+        columns
+    )
+}
+
+pub(super) fn base_deleted(count: u64) -> Message {
+    message!(
+        "base_deleted",
+        "documents that have been deleted since the export are not added again ({count}); use --conflict skip to add them",
+        count
+    )
+}
+
+pub(super) fn base_foreign(collection: &str) -> Message {
+    let collection = excerpt(collection);
+    message!(
+        "base_foreign",
+        "the workbook was exported from another collection ({collection:?}), or before this one was restored or renamed, so every cell that differs from its document is written; to write only edits, export this collection again",
+        collection
+    )
+}
+
+pub(super) fn base_damaged(reason: impl Display) -> Message {
+    let reason = reason.to_string();
+    message!(
+        "base_damaged",
+        "the hidden sheet with the exported values cannot be read ({reason}); export again, or use --ignore-base to write every cell that differs from its document",
+        reason
     )
 }

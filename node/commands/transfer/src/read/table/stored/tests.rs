@@ -10,9 +10,10 @@ use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
 
 use super::kinds::{as_double, same_number};
+use crate::Source;
 use crate::read::tests::{Flags, Imported};
 use crate::read::{
-    Collection, Destination, Existing, Input, Page, Place, Refusal, Row, inspect_for,
+    Change, Collection, Destination, Existing, Input, Page, Place, Plan, Refusal, Row, inspect_for,
 };
 use crate::write::tests::{NAMES, any_value, export, options, value};
 use crate::write::{self, Format, Precision};
@@ -50,45 +51,72 @@ impl Collection for Memory {
             next: vec![0; position].into(),
         })
     }
+
+    fn source(&self) -> Result<Option<Source>, Refusal> {
+        Ok(Some(source()))
+    }
 }
 
-fn import(
+pub(super) fn source() -> Source {
+    Source {
+        name: "goods".to_owned(),
+        created_ms: 1,
+    }
+}
+
+pub(super) fn plan(
     file: impl Into<Vec<u8>>,
     stored: &[Document],
     existing: Existing,
     flags: &str,
-) -> Result<Imported, Refusal> {
+) -> Result<Plan, Refusal> {
     let options = Flags::parse_from(["import"].into_iter().chain(flags.split_whitespace())).options;
     let destination = Destination {
         collection: Arc::new(Memory(stored.to_vec())),
         existing,
     };
-    let plan = inspect_for(
+    inspect_for(
         Input::stream(Cursor::new(file.into())),
         &options,
         Some(destination),
-    )?;
-    let decode = |bytes: Bytes| Document::from_reader(&*bytes).unwrap();
-    // What is written for the row: in a merge, its changes.
-    let written = |row: Row| row.changes.map_or(row.document, |changes| Ok(changes.set));
+    )
+}
+
+pub(super) fn import(
+    file: impl Into<Vec<u8>>,
+    stored: &[Document],
+    existing: Existing,
+    flags: &str,
+) -> Result<Imported, Refusal> {
+    let plan = plan(file, stored, existing, flags)?;
+    // The document of a row, or what a merge sets in a stored one.
+    let written = |row: Row| match row.change.filter(|_| existing == Existing::Merge) {
+        Some(Change::Edit(edit)) => Ok(edit.update.get_document("$set").unwrap().clone()),
+        Some(Change::Unchanged | Change::Deleted) => Ok(Document::new()),
+        None => (row.document).map(|bytes| Document::from_reader(&*bytes).unwrap()),
+    };
     Ok(Imported {
         findings: plan.findings().clone(),
         rows: plan
             .rows(Place::default())?
-            .map(|row| written(row.unwrap()).map(decode))
+            .map(|row| written(row.unwrap()))
             .collect(),
     })
 }
 
 #[track_caller]
-fn replaced(file: impl Into<Vec<u8>>, stored: &[Document], flags: &str) -> Vec<Document> {
+pub(super) fn replaced(
+    file: impl Into<Vec<u8>>,
+    stored: &[Document],
+    flags: &str,
+) -> Vec<Document> {
     import(file, stored, Existing::Replace, flags)
         .unwrap()
         .documents()
 }
 
 /// What `text` gives in place of the first of the values of a field.
-fn cell(values: &[Bson], text: &str, flags: &str) -> Result<Bson, &'static str> {
+pub(super) fn cell(values: &[Bson], text: &str, flags: &str) -> Result<Bson, &'static str> {
     let stored: Vec<Document> = (0..)
         .zip(values)
         .map(|(id, value): (i32, _)| doc! {"_id": id, "v": value})
@@ -155,7 +183,7 @@ fn before_and_after(rng: &mut StdRng) -> (Vec<Document>, Vec<Document>) {
     (before, after)
 }
 
-fn set(document: &mut Document, path: &str, value: Bson) {
+pub(super) fn set(document: &mut Document, path: &str, value: Bson) {
     if let Some((name, rest)) = path.split_once('.') {
         let mut nested = document.get_document(name).cloned().unwrap_or_default();
         set(&mut nested, rest, value);
@@ -448,11 +476,6 @@ fn a_workbook_remembers_its_time_zone() {
 
 #[test]
 fn times_that_were_saved_in_another_kind_of_file_need_a_decision() {
-    let stored = [date("2024-03-05T06:30:07.123Z")];
-    assert_eq!(
-        cell(&stored, "2024-03-05 14:30:07", "--timezone UTC"),
-        Err("cell_reformatted")
-    );
     let file = export(
         &[doc! {"_id": 1, "opens": "09:00:00"}],
         &options(Format::Xlsx),
@@ -470,7 +493,7 @@ fn times_that_were_saved_in_another_kind_of_file_need_a_decision() {
 }
 
 #[track_caller]
-fn assert_noted(imported: &Imported, text: &str) {
+pub(super) fn assert_noted(imported: &Imported, text: &str) {
     let notes = &imported.findings.notes;
     assert!(
         notes.iter().any(|note| note.message.contains(text)),
@@ -480,18 +503,27 @@ fn assert_noted(imported: &Imported, text: &str) {
 
 #[test]
 fn a_merge_sets_only_the_changed_paths() {
-    let stored = [doc! {"_id": "a", "s": {"h": 1, "w": 2, "sold": 3}, "n": 4}];
-    let file = "_id,s.h,s.w,n\na,1,2,4\na,5,,4\na,,6,4\na,1,,4\n";
+    let item = |id: &str| doc! {"_id": id, "s": {"h": 1, "w": 2, "sold": 3}, "n": 4};
+    let stored = [
+        item("a"),
+        item("b"),
+        item("c"),
+        doc! {"_id": "d", "s": Bson::Null},
+    ];
+    let file = "_id,s.h,s.w,n\na,1,2,4\nb,5,,4\nc,,6,4\nd,1,,\n";
     for flags in ["", "--types n:int,s.h:int"] {
         let merged = import(file, &stored, Existing::Merge, flags).unwrap();
         assert_eq!(
             merged.documents(),
-            [doc! {}, doc! {"s.h": 5}, doc! {"s.w": 6}, doc! {"s.h": 1}]
+            [
+                doc! {},
+                doc! {"s.h": 5},
+                doc! {"s.w": 6},
+                doc! {"s": {"h": 1}}
+            ]
         );
-        assert_noted(&merged, "by column: s.h: 1, s.w: 1");
+        assert_noted(&merged, "by column: s.h: 2, s.w: 1");
     }
-    let first = import("_id,s.h,s.w\na,5,\na,,6\n", &[], Existing::Merge, "").unwrap();
-    assert_eq!(first.documents(), [doc! {"s.h": "5"}, doc! {"s.w": "6"}]);
 }
 
 #[test]
@@ -573,6 +605,16 @@ fn a_date_that_differs_by_an_offset_needs_a_named_zone() {
             Ok(date(stored))
         );
     }
+    // In a named zone, the cell cannot denote the stored date.
+    let stored = [date("2024-03-05T06:30:07.123Z")];
+    assert_eq!(
+        cell(
+            &stored,
+            "2024-03-05 14:30:07",
+            "--timezone UTC --reformatted keep"
+        ),
+        Ok(date("2024-03-05T14:30:07Z"))
+    );
     let (values, moved) = ([date("2024-03-05T06:00:00Z")], "2024-03-05T14:00:00Z");
     assert_eq!(cell(&values, moved, ""), Ok(date(moved)));
     assert_eq!(

@@ -183,7 +183,7 @@ fn damaged_oversized_and_foreign_archives_are_refused() {
     }
     let mut file = tempfile::NamedTempFile::new().unwrap();
     file.write_all(&book).unwrap();
-    file.as_file().set_len(101 << 20).unwrap();
+    file.as_file().set_len(201 << 20).unwrap();
     let refusal = inspect(Input::file(file.path()), &Options::default()).err();
     assert_eq!(refusal.unwrap().code, "workbook_too_large");
     let parts = ["mimetype", "content.xml"].map(|name| (name.to_owned(), String::new()));

@@ -19,7 +19,7 @@ const CHOICES = {
 const TEXTS = ['timezone', 'sheet', 'from', 'id_field'] as const;
 const NUMBERS = ['header_row', 'footer_rows'] as const;
 const LISTS = ['fields', 'types', 'convert'] as const;
-const SWITCHES = ['no_quotes', 'keep_apostrophes', 'flat_names', 'fill_merged', 'keep_last_key'] as const;
+const SWITCHES = ['no_quotes', 'keep_apostrophes', 'flat_names', 'fill_merged', 'keep_last_key', 'ignore_base'] as const;
 
 type Choice = keyof typeof CHOICES;
 type Name = Choice | (typeof TEXTS | typeof NUMBERS | typeof LISTS | typeof SWITCHES)[number] | 'infer_types' | 'infer_dates';

@@ -25,12 +25,16 @@ export interface Findings {
   notes: Problem[];
 }
 
-/** What a merge writes if the `_id` of a table's row exists. */
+/** An update that matches only while the fields that it changes have the values that the node read. */
+export interface Edit {
+  filter: BsonDocument;
+  update: BsonDocument;
+  replace: boolean;
+}
+
+/** What a merge or a replacement does with a table's row whose document is stored, or was exported. */
 interface Changes {
-  /** The changed cells by their paths. */
-  set?: BsonDocument;
-  /** Paths that must first become objects if they are still null. */
-  null_parents?: string[];
+  change?: Edit | 'unchanged' | 'deleted';
 }
 
 /** A row as the node sends it. */

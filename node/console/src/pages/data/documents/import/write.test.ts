@@ -17,12 +17,17 @@ vi.mock('@/api/database', () => ({
       if (ids.size < documents.length || documents.some(({ _id }) => stored.has(_id))) throw refusal('DATABASE_DUPLICATE_WRITE');
       for (const document of documents) stored.set(document._id, document);
     },
-    find: async ({ filter }: { filter: { _id: { $in: string[] } } }) => ({
-      documents: filter._id.$in.filter((id) => stored.has(id)).map((_id) => ({ _id })),
+    find: async ({ filter: { _id } }: { filter: { _id: { $in?: string[]; $eq: string } } }) => ({
+      documents: (_id.$in ?? [_id.$eq]).flatMap((id) => stored.get(id) ?? []),
     }),
     count: async ({ filter }: { filter: Stored }) => ({ count: stored.has(filter._id) ? 1 : 0 }),
     update: async ({ filter, update, replace }: { filter: Stored; update: { $set?: object }; replace?: boolean }) => {
-      stored.set(filter._id, { ...(replace ? update : { ...stored.get(filter._id), ...update.$set }) });
+      const isConditional = typeof filter._id === 'object';
+      const wanted = (name: string) => (filter[name] as { $eq: string }).$eq;
+      const id = isConditional ? wanted('_id') : filter._id;
+      if (isConditional && Object.keys(filter).some((name) => stored.get(id)?.[name] !== wanted(name))) return { matched: 0 };
+      stored.set(id, { ...(replace ? update : { ...stored.get(id), ...update.$set }) });
+      return { matched: 1 };
     },
   }),
 }));
@@ -75,10 +80,22 @@ test('or get the fields of the row', async () => {
   ]);
 });
 
-test('a row of a table sets only its changed paths', async () => {
-  const changed = rows({ _id: 'a', n: 'stale', s: { h: 'x' } }).map((row) => ({ ...row, set: { 's.h': 'x' } }));
-  await writeRows(target('merge'), changed);
-  expect(stored.get('a')).toEqual({ _id: 'a', n: 'old', kept: 'yes', 's.h': 'x' });
+const edited = (from: string): Row[] => {
+  const change = { filter: { _id: { $eq: 'a' }, n: { $eq: from } }, update: { $set: { n: 'new' } }, replace: false };
+  return rows({ _id: 'a', n: 'new', kept: 'stale' }).map((row) => ({ ...row, change }));
+};
+
+test.each(['merge', 'replace'] as const)('%s writes only the edits of a table', async (policy) => {
+  const deleted = rows({ _id: 'gone' }).map((row): Row => ({ ...row, change: 'deleted' }));
+  expect(await writeRows(target(policy), deleted)).toEqual({ written: 0, skipped: 1, rejected: [] });
+  expect(await writeRows(target(policy), edited('old'))).toEqual({ written: 1, skipped: 0, rejected: [] });
+  expect([...stored.values()]).toEqual([{ _id: 'a', n: 'new', kept: 'yes' }]);
+});
+
+test('a write between reading and writing is kept, and the edit is reported', async () => {
+  const { written, rejected } = await writeRows(target('merge'), edited('older'));
+  expect([written, stored.get('a')?.n]).toEqual([0, 'old']);
+  expect(rejected.map(({ reason }) => reason)).toMatchObject([{ message: '"a"', cells: ['n: "older" / "new" / "old"'] }]);
 });
 
 test('what concerns all rows ends the import', async () => {

@@ -6,6 +6,7 @@ import { makeObject } from '@/values/json';
 import { at, decode, encode, encodeDocument, type Value } from '@/values/value';
 import { canBeNamed } from '../fields';
 import { writeId } from '../id';
+import { EditConflict, writeEdit } from './edit';
 import type { Row } from './rows';
 
 /** What becomes of a row whose `_id` exists already. `merge` sets its fields in the document that is there. */
@@ -65,24 +66,35 @@ export async function writeRows(
     const id = at(row.document, '_id');
     return [{ row, document: encodeDocument(row.document), id, key: id && writeId(id) }];
   });
-  if (!ready.length || (await insert(target, ready))) return Object.assign(result, { written: ready.length });
+  // A row that the node has paired with a document is not inserted, even if that document is gone.
+  const paired = ready.filter(({ row }) => row.change);
+  await writeEach(target, paired, () => true, result);
+  const others = ready.filter(({ row }) => !row.change);
+  if (await insert(target, others)) {
+    result.written += others.length;
+    return result;
+  }
 
-  const known = await existing(target, ready);
+  const known = await existing(target, others);
   const isKnown = ({ key }: Ready) => key !== undefined && known.has(key);
-  const fresh = ready.filter((one) => !isKnown(one));
-  let left = ready.filter(isKnown);
-  if (fresh.length < ready.length && (await insert(target, fresh))) result.written += fresh.length;
-  else left = ready;
-  await inTurns(left, async (one) => {
+  const fresh = others.filter((one) => !isKnown(one));
+  let left = others.filter(isKnown);
+  if (fresh.length < others.length && (await insert(target, fresh))) result.written += fresh.length;
+  else left = others;
+  await writeEach(target, left, isKnown, result);
+  return result;
+}
+
+async function writeEach(target: Target, ready: readonly Ready[], isKnown: (one: Ready) => boolean, result: Written): Promise<void> {
+  await inTurns(ready, async (one) => {
     try {
       result[await writeOne(target, one, isKnown(one))] += 1;
     } catch (reason) {
-      if (!isAboutRow(reason) && !(reason instanceof IdExists || reason instanceof NameCannotBeSet)) throw reason;
+      if (!isAboutRow(reason) && ![IdExists, NameCannotBeSet, EditConflict].some((kind) => reason instanceof kind)) throw reason;
       result.rejected.push({ row: one.row, reason });
     }
   });
   result.rejected.sort((a, b) => a.row.number - b.row.number);
-  return result;
 }
 
 /** Inserts all or, if one of them is refused, none. */
@@ -110,16 +122,12 @@ async function writeOne(target: Target, one: Ready, isKnown: boolean): Promise<'
   const { env, collection, policy } = target;
   const { document, id, row } = one;
   const own = database(env);
+  if (row.change) {
+    if (typeof row.change === 'object') await writeEdit(env, collection, row.change);
+    return row.change === 'deleted' ? 'skipped' : 'written';
+  }
   if (id && policy === 'replace') {
     await own.update({ collection, filter: { _id: encode(id) }, update: document, replace: true, upsert: true });
-    return 'written';
-  }
-  if (id && row.set && isKnown) {
-    const filter = { _id: encode(id) };
-    for (const path of row.null_parents ?? []) {
-      await own.update({ collection, filter: { ...filter, [path]: null }, update: { $set: { [path]: {} } } });
-    }
-    if (Object.keys(row.set).length) await own.update({ collection, filter, update: { $set: row.set }, upsert: true });
     return 'written';
   }
   if (id && policy === 'merge' && isKnown) {

@@ -1,7 +1,8 @@
 // Documents as a file. JSON lines are written here, part by part. A node writes tables, with the writer that the CLI uses.
+import { database } from '@/api/database';
 import { stringifyJson } from '@/values/json';
 import { toLine } from '@/values/text';
-import { decode } from '@/values/value';
+import { at, dateMs, decode } from '@/values/value';
 import type { Field } from '../fields';
 import type { Control } from '../tasks';
 import { LongText } from './longText';
@@ -55,6 +56,14 @@ export interface ExportedTable {
   notes: Problem[];
 }
 
+/** Identifies the collection, so that an import into it can tell a workbook's edits from later changes. */
+async function sourceOf({ env, find }: Chosen): Promise<{ name: string; created_ms: number } | undefined> {
+  const { documents } = await database(env).listCollections({});
+  const described = documents.find(({ name }) => name === find.collection);
+  const created = described && at(decode(described), 'createdAt');
+  return created?.type === 'date' ? { name: find.collection, created_ms: dateMs(created.text) } : undefined;
+}
+
 /** A table with `columns`, or with the fields of all documents if there are none. */
 export async function exportTable(
   what: Export,
@@ -62,6 +71,7 @@ export async function exportTable(
   columns: readonly ExportColumn[],
   control: Control,
 ): Promise<ExportedTable> {
+  const source = format === 'xlsx' ? await sourceOf(what.chosen) : undefined;
   const lines = new LongText();
   let chars = 0;
   await readAll(what, control, (part) => {
@@ -75,6 +85,7 @@ export async function exportTable(
     unguarded: format === 'csv',
     fields: columns.map(({ steps }) => steps.map((step) => String(step).replaceAll('.', '\\.')).join('.')),
     timezone: Intl.DateTimeFormat().resolvedOptions().timeZone,
+    source,
   };
   const result = await send(
     'WriteFile',

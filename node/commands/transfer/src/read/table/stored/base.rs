@@ -1,0 +1,172 @@
+//! Reads the base of a workbook into a temporary file, and finds its documents by `_id`. [`crate::base`] describes it.
+
+use std::hash::{BuildHasher, RandomState};
+use std::io::{self, BufReader, BufWriter, Cursor, Read, Seek, SeekFrom, Write};
+use std::sync::{Mutex, PoisonError};
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use bson::{Bson, Document, RawDocument, doc};
+use flate2::read::GzDecoder;
+use tempfile::SpooledTempFile;
+use yunbase_docdb_core::value::check_document;
+use yunbase_docdb_core::value::key::encoded;
+
+use super::{key, messages};
+use crate::base::{Header, SHEET_NAME, VERSION};
+use crate::read::bson_rows::{Next, read_document};
+use crate::read::table::record::Record;
+use crate::read::table::sheet::Sheet;
+use crate::read::table::workbook::{self, CONTENT_MIB_MAX};
+use crate::read::{Destination, Findings, Input, Options, Refusal};
+use crate::write::XLSX_DOCUMENTS_MAX;
+
+/// The documents of an export from the destination.
+pub(in crate::read::table) struct Base {
+    header: Header,
+    documents: Mutex<SpooledTempFile>,
+    hasher: RandomState,
+    /// Sorted by hash. It takes 24 MiB for a full sheet.
+    index: Vec<Entry>,
+}
+
+struct Entry {
+    /// Of the encoded `_id`.
+    hash: u64,
+    offset: u64,
+    size_bytes: usize,
+}
+
+impl Base {
+    /// `None` unless the workbook has a base and was exported from `destination`.
+    pub(in crate::read::table) fn read(
+        input: &Input,
+        destination: &Destination,
+        options: &Options,
+        findings: &mut Findings,
+    ) -> Result<Option<Self>, Refusal> {
+        if !workbook::has_base(input)? {
+            return Ok(None);
+        }
+        let cells = Cells {
+            sheet: Sheet::open(input, SHEET_NAME)?,
+            current: Cursor::default(),
+        };
+        let mut stream = BufReader::new(GzDecoder::new(cells));
+        let mut bytes = Vec::new();
+        next_document(&mut stream, &mut bytes)?;
+        let header: Header =
+            bson::deserialize_from_slice(&bytes).map_err(messages::base_damaged)?;
+        if destination.collection.source()?.as_ref() != Some(&header.source) {
+            (findings.notes).push(messages::base_foreign(&header.source.name));
+            return Ok(None);
+        }
+        if header.version != VERSION {
+            return Err(messages::base_damaged("a later release wrote it"));
+        }
+        let mut documents = BufWriter::new(options.temporary_file());
+        let (hasher, mut index, mut offset) = (RandomState::new(), Vec::new(), 0);
+        while next_document(&mut stream, &mut bytes)? {
+            if index.len() as u64 == XLSX_DOCUMENTS_MAX || offset > CONTENT_MIB_MAX << 20 {
+                return Err(messages::base_damaged("it is larger than a sheet"));
+            }
+            let id = encoded_id(&bytes).ok_or_else(|| messages::base_damaged("an _id is invalid"));
+            index.push(Entry {
+                hash: hasher.hash_one(id?.as_slice()),
+                offset,
+                size_bytes: bytes.len(),
+            });
+            documents.write_all(&bytes)?;
+            offset += bytes.len() as u64;
+        }
+        index.sort_unstable_by_key(|entry| entry.hash);
+        Ok(Some(Self {
+            header,
+            documents: Mutex::new(documents.into_inner().map_err(io::Error::from)?),
+            hasher,
+            index,
+        }))
+    }
+
+    fn entries(&self, key: &[u8]) -> impl Iterator<Item = &Entry> {
+        let hash = self.hasher.hash_one(key);
+        let start = self.index.partition_point(|entry| entry.hash < hash);
+        let rest = self.index[start..].iter();
+        rest.take_while(move |entry| entry.hash == hash)
+    }
+
+    /// The size of what was exported of these documents.
+    pub(super) fn size_bytes(&self, ids: &[Bson]) -> usize {
+        let size = |key: Vec<u8>| -> usize { self.entries(&key).map(|one| one.size_bytes).sum() };
+        ids.iter().filter_map(key).map(size).sum()
+    }
+
+    fn exported(&self, key: &[u8]) -> io::Result<Option<Document>> {
+        let mut documents = (self.documents.lock()).unwrap_or_else(PoisonError::into_inner);
+        for entry in self.entries(key) {
+            let mut bytes = vec![0; entry.size_bytes];
+            documents.seek(SeekFrom::Start(entry.offset))?;
+            documents.read_exact(&mut bytes)?;
+            if encoded_id(&bytes).as_deref() == Some(key) {
+                let document = Document::from_reader(bytes.as_slice());
+                return document.map(Some).map_err(io::Error::other);
+            }
+        }
+        Ok(None)
+    }
+
+    /// The document that a row was edited from: the exported fields as they were, and the others as they are in `current`.
+    /// A document that was not exported had none of the exported fields.
+    pub(super) fn document(
+        &self,
+        key: &[u8],
+        current: Option<&Document>,
+    ) -> io::Result<Option<Document>> {
+        let only_id = |document: &Document| Some(doc! {"_id": document.get("_id")?.clone()});
+        let exported = self.exported(key)?.or_else(|| only_id(current?));
+        let rest = || current.cloned().unwrap_or_default();
+        Ok(exported.map(|exported| self.header.overlay(exported, rest())))
+    }
+}
+
+fn encoded_id(document: &[u8]) -> Option<Vec<u8>> {
+    encoded(RawDocument::from_bytes(document).ok()?.get("_id").ok()??).ok()
+}
+
+/// Reads a valid document into `bytes`; false at the end.
+fn next_document(
+    stream: &mut BufReader<GzDecoder<Cells>>,
+    bytes: &mut Vec<u8>,
+) -> Result<bool, Refusal> {
+    bytes.clear();
+    match read_document(stream, bytes).map_err(messages::base_damaged)? {
+        Next::End => Ok(false),
+        Next::Cut => Err(messages::base_damaged("it is incomplete")),
+        Next::Value => {
+            let document = RawDocument::from_bytes(bytes).map_err(messages::base_damaged)?;
+            check_document(document).map_err(messages::base_damaged)?;
+            Ok(true)
+        }
+    }
+}
+
+/// Reads the bytes that the cells below the explanation encode.
+struct Cells {
+    sheet: Sheet,
+    current: Cursor<Vec<u8>>,
+}
+
+impl Read for Cells {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let mut record = Record::default();
+        while self.current.position() == self.current.get_ref().len() as u64
+            && self.sheet.read(&mut record).map_err(io::Error::other)?
+        {
+            if record.line > 1 {
+                let decoded = STANDARD.decode(record.cell(0).to_text());
+                self.current = Cursor::new(decoded.map_err(io::Error::other)?);
+            }
+        }
+        self.current.read(buffer)
+    }
+}

@@ -1,0 +1,323 @@
+//! Tests of importing an edited workbook into a collection that has changed since the export.
+
+use std::io::{Cursor, Read, Write};
+
+use bson::{Bson, Document, doc};
+use rand::rngs::StdRng;
+use rand::seq::SliceRandom;
+use rand::{Rng, SeedableRng};
+use zip::write::SimpleFileOptions;
+use zip::{ZipArchive, ZipWriter};
+
+use super::tests::{plan, set, source};
+use crate::Source;
+use crate::read::{Change, Edit, Existing, Message, Place, Row};
+use crate::write::tests::{export, options};
+use crate::write::{self, Format};
+
+const BASE_PART: &str = "xl/worksheets/sheet2.xml";
+
+fn exported(documents: &[Document], fields: &[&str], source: Source) -> Vec<u8> {
+    let options = write::Options {
+        fields: fields.iter().map(|field| (*field).to_owned()).collect(),
+        source: Some(source),
+        ..options(Format::Xlsx)
+    };
+    export(documents, &options).unwrap().0
+}
+
+fn part(workbook: &[u8], name: &str) -> String {
+    let mut archive = ZipArchive::new(Cursor::new(workbook)).unwrap();
+    let mut text = String::new();
+    (archive.by_name(name).unwrap().read_to_string(&mut text)).unwrap();
+    text
+}
+
+fn with_base(workbook: &[u8], base: &str) -> Vec<u8> {
+    let archive = ZipArchive::new(Cursor::new(workbook)).unwrap();
+    let mut out = ZipWriter::new(Cursor::new(Vec::new()));
+    for name in archive.file_names() {
+        let name = name.unwrap().to_string();
+        let text = match name.as_str() {
+            BASE_PART => base.to_owned(),
+            name => part(workbook, name),
+        };
+        out.start_file(name, SimpleFileOptions::default()).unwrap();
+        out.write_all(text.as_bytes()).unwrap();
+    }
+    out.finish().unwrap().into_inner()
+}
+
+/// The export of `before`, edited so that it shows `after`.
+fn edited(before: &[Document], after: &[Document], fields: &[&str]) -> Vec<u8> {
+    let base = part(&exported(before, fields, source()), BASE_PART);
+    with_base(&exported(after, fields, source()), &base)
+}
+
+fn position(stored: &[Document], id: &Bson) -> Option<usize> {
+    stored.iter().position(|one| one.get("_id") == Some(id))
+}
+
+/// Does what the database does with `edit`, and returns whether it matched.
+fn apply(document: &mut Document, edit: &Edit) -> bool {
+    let holds = |(path, condition): (&String, &Bson)| {
+        let condition = condition.as_document().unwrap();
+        if path == "$expr" {
+            let literal = condition.get_array("$eq").unwrap()[1].as_document();
+            return literal.unwrap().get_document("$literal").unwrap() == &*document;
+        }
+        let path: Vec<String> = path.split('.').map(str::to_owned).collect();
+        crate::base::value_at(document, &path) == condition.get("$eq")
+    };
+    if !edit.filter.iter().all(holds) {
+        return false;
+    }
+    if edit.is_replacement {
+        document.clone_from(&edit.update);
+        return true;
+    }
+    let operand = |name: &str| edit.update.get_document(name).cloned().unwrap_or_default();
+    for (path, value) in operand("$set") {
+        set(document, &path, value);
+    }
+    for (name, _) in operand("$unset") {
+        document.remove(name);
+    }
+    true
+}
+
+fn rows(file: Vec<u8>, stored: &[Document], existing: Existing) -> Vec<Row> {
+    let rows = plan(file, stored, existing, "")
+        .unwrap()
+        .rows(Place::default());
+    rows.unwrap().map(Result::unwrap).collect()
+}
+
+/// Imports into `stored`, and returns the errors of rows.
+fn import(file: Vec<u8>, stored: &mut Vec<Document>, existing: Existing) -> Vec<Message> {
+    let mut errors = Vec::new();
+    for row in rows(file, stored, existing) {
+        match (row.document, row.change) {
+            (Err(error), _) => errors.push(error),
+            (Ok(bytes), None) => stored.push(Document::from_reader(&*bytes).unwrap()),
+            (_, Some(Change::Edit(edit))) => {
+                let index = position(stored, &edit.id).unwrap();
+                assert!(apply(&mut stored[index], &edit), "{edit:?}");
+            }
+            (_, Some(Change::Unchanged | Change::Deleted)) => {}
+        }
+    }
+    errors
+}
+
+fn notes(file: Vec<u8>, stored: &[Document], flags: &str) -> Vec<&'static str> {
+    let plan = plan(file, stored, Existing::Merge, flags).unwrap();
+    plan.findings().notes.iter().map(|note| note.code).collect()
+}
+
+fn tea(id: &str, name: &str, stock: i32) -> Document {
+    doc! {"_id": id, "name": name, "stock": stock}
+}
+
+#[test]
+fn a_sale_after_the_export_stays() {
+    let before = [
+        tea("a", "green", 50),
+        tea("b", "black", 20),
+        tea("c", "old", 1),
+    ];
+    let after = [
+        tea("d", "new", 5),
+        tea("c", "old", 1),
+        tea("b", "red", 20),
+        tea("a", "green", 50),
+    ];
+    let file = edited(&before, &after, &[]);
+    let now = vec![tea("a", "green", 49), tea("b", "black", 18)];
+    assert_eq!(
+        notes(file.clone(), &now, ""),
+        [
+            "rows_matched",
+            "cells_changed",
+            "base_changed",
+            "base_deleted"
+        ]
+    );
+    for existing in [Existing::Merge, Existing::Replace] {
+        let mut stored = now.clone();
+        // The second import finds its edits in place.
+        for _ in 0..2 {
+            assert_eq!(import(file.clone(), &mut stored, existing), []);
+            let expected = [
+                tea("a", "green", 49),
+                tea("b", "red", 18),
+                tea("d", "new", 5),
+            ];
+            assert_eq!(stored, expected);
+        }
+    }
+}
+
+#[test]
+fn a_cell_that_both_sides_changed_is_a_conflict() {
+    let before = [tea("a", "green", 50), tea("b", "black", 20)];
+    let after = [
+        tea("a", "white", 100),
+        tea("b", "red", 20),
+        tea("c", "mine", 1),
+    ];
+    let now = vec![tea("a", "green", 49), tea("c", "theirs", 1)];
+    let mut stored = now.clone();
+    let errors = import(edited(&before, &after, &[]), &mut stored, Existing::Merge);
+    assert_eq!(stored, now);
+    let expected = [
+        r#"document "a" has changed too: "stock" was 50, is 100 in the table, and is now 49;"#,
+        r#"edits in ["name"], but document "b" has been deleted"#,
+        r#""name" was missing, is "mine" in the table, and is now "theirs";"#,
+    ];
+    assert_eq!(errors.len(), expected.len());
+    for (error, text) in errors.iter().zip(expected) {
+        assert!(
+            error.is_conflict() && error.message.contains(text),
+            "{error}"
+        );
+    }
+}
+
+#[test]
+fn a_write_after_the_read_is_not_lost() {
+    let before = [tea("a", "green", 50)];
+    let after = [tea("a", "green", 100)];
+    let csv = export(&after, &options(Format::Csv)).unwrap().0;
+    for file in [edited(&before, &after, &[]), csv] {
+        for existing in [Existing::Merge, Existing::Replace] {
+            let Some(Change::Edit(edit)) = rows(file.clone(), &before, existing).remove(0).change
+            else {
+                panic!("the row has no edit");
+            };
+            let mut renamed = tea("a", "white", 50);
+            assert!(apply(&mut renamed, &edit));
+            assert_eq!(renamed, tea("a", "white", 100));
+            let mut sold = tea("a", "green", 49);
+            assert!(!apply(&mut sold, &edit));
+            assert_eq!(edit.again(Some(&sold)).unwrap_err().code, "edit_conflict");
+        }
+    }
+}
+
+#[test]
+fn only_the_exported_fields_have_a_base() {
+    let item = |h: i32, w: i32, note: &str| doc! {"_id": 1, "s": {"h": h, "w": w}, "secret": note};
+    let base = exported(&[item(1, 2, "old")], &["_id", "s.h"], source());
+    // The owner has added a column.
+    let file = exported(&[item(1, 7, "")], &["_id", "s.h", "s.w"], source());
+    let file = with_base(&file, &part(&base, BASE_PART));
+    let mut stored = vec![item(5, 6, "new")];
+    assert_eq!(import(file.clone(), &mut stored, Existing::Merge), []);
+    assert_eq!(stored, [item(5, 7, "new")]);
+    assert_eq!(import(file, &mut stored, Existing::Replace), []);
+    assert_eq!(stored, [doc! {"_id": 1, "s": {"h": 5, "w": 7}}]);
+    let other = exported(&[item(1, 3, "other")], &["_id", "s.h"], source());
+    assert_eq!(part(&base, BASE_PART), part(&other, BASE_PART));
+}
+
+#[test]
+fn a_base_applies_only_to_its_collection() {
+    let (before, now) = ([tea("a", "green", 50)], [tea("a", "green", 49)]);
+    let elsewhere = Source {
+        created_ms: 2,
+        ..source()
+    };
+    let file = exported(&before, &[], elsewhere);
+    assert!(notes(file.clone(), &now, "").contains(&"base_foreign"));
+    let mut stored = now.to_vec();
+    assert_eq!(import(file, &mut stored, Existing::Merge), []);
+    assert_eq!(stored, before);
+    let own = exported(&before, &[], source());
+    assert_eq!(
+        notes(own, &now, "--ignore-base"),
+        ["rows_matched", "cells_changed"]
+    );
+}
+
+#[test]
+fn a_damaged_base_stops_the_import() {
+    let before = [tea("a", "green", 50)];
+    let file = exported(&before, &[], source());
+    let base = part(&file, BASE_PART);
+    let end = base.rfind("</t>").unwrap();
+    for damaged in [
+        format!("{}AAAA{}", &base[..end - 12], &base[end - 8..]),
+        format!("{}{}", &base[..end - 12], &base[end..]),
+        base.replace("H4sI", "茶"),
+    ] {
+        let file = with_base(&file, &damaged);
+        let refusal = plan(file.clone(), &before, Existing::Merge, "").err();
+        assert_eq!(refusal.unwrap().code, "base_damaged");
+        assert_eq!(notes(file, &before, "--ignore-base"), ["rows_matched"]);
+    }
+}
+
+#[test]
+fn edits_and_later_writes_are_both_kept_or_reported() {
+    /// The first two are the fields of one JSON cell, and the last has a name that no path can express.
+    fn item(id: usize, values: [i32; 4]) -> Document {
+        let [h, sold, stock, number] = values;
+        doc! {"_id": id as i32, "s": {"h": h, "sold": sold}, "stock": stock, "No.": number}
+    }
+    for seed in 0..10 {
+        let rng = &mut StdRng::seed_from_u64(seed);
+        let (mut before, mut after, mut stored) = (Vec::new(), Vec::new(), Vec::new());
+        let (mut expected, mut conflicts) = (Vec::new(), 0);
+        // The first seed has a base of several cells.
+        for id in 0..if seed == 0 { 400 } else { 30 } {
+            let base: [i32; 4] = std::array::from_fn(|_| rng.random_range(0..1 << 30));
+            let mut change = |value: i32| value + [0, 0, 0, 0, 1, 2][rng.random_range(0..6)];
+            let (ours, theirs) = (base.map(&mut change), base.map(&mut change));
+            let differs = |at: usize| {
+                base[at] != ours[at] && base[at] != theirs[at] && ours[at] != theirs[at]
+            };
+            let both = std::array::from_fn(|at| {
+                if ours[at] == base[at] {
+                    theirs[at]
+                } else {
+                    ours[at]
+                }
+            });
+            let is_conflict = (0..4).any(differs);
+            conflicts += usize::from(is_conflict);
+            before.push(item(id, base));
+            after.push(item(id, ours));
+            stored.push(item(id, theirs));
+            expected.push(item(id, if is_conflict { theirs } else { both }));
+        }
+        after.shuffle(rng);
+        let existing = [Existing::Merge, Existing::Replace][seed as usize % 2];
+        let errors = import(edited(&before, &after, &[]), &mut stored, existing);
+        assert!(errors.iter().all(Message::is_conflict), "seed {seed}");
+        assert_eq!((errors.len(), stored), (conflicts, expected), "seed {seed}");
+    }
+}
+
+#[test]
+fn a_number_cell_shows_a_typed_fraction_and_a_long_integer_in_full() {
+    let ms = 1_709_620_200_123_i64;
+    let numbers = doc! {"a": 12, "b": 99_999_999_999_i64, "c": ms, "d": -ms as f64};
+    let file = export(&[numbers], &options(Format::Xlsx)).unwrap().0;
+    let (sheet, styles) = (
+        part(&file, "xl/worksheets/sheet1.xml"),
+        part(&file, "xl/styles.xml"),
+    );
+    let formats = styles.split("<cellXfs").nth(1).unwrap();
+    let formats: Vec<&str> = formats.split("numFmtId=\"").skip(1).collect();
+    let format = |cell: &str| {
+        let rest = sheet.split(&format!("<c r=\"{cell}\"")).nth(1).unwrap();
+        let style = rest.strip_prefix(" s=\"").map_or("0", |rest| &rest[..1]);
+        formats[style.parse::<usize>().unwrap()]
+            .split('"')
+            .next()
+            .unwrap()
+    };
+    // The built-in formats 0 and 1 are `General` and `0`.
+    assert_eq!(["A2", "B2", "C2", "D2"].map(format), ["0", "0", "1", "1"]);
+}

@@ -1,0 +1,80 @@
+'use strict';
+// An exported table is edited and imported again, while the shop goes on selling.
+
+const test = require('node:test');
+const assert = require('node:assert/strict');
+const { mkdtempSync, readFileSync, rmSync, writeFileSync } = require('node:fs');
+const { tmpdir } = require('node:os');
+const path = require('node:path');
+const { crc32, inflateRawSync } = require('node:zlib');
+const { collection, yunbase, _ } = require('./cluster');
+
+const folder = mkdtempSync(path.join(tmpdir(), 'spreadsheets-'));
+test.after(() => rmSync(folder, { recursive: true }));
+
+/** Replaces texts in the XML of a workbook's first sheet. Its new content is appended to the archive, uncompressed. */
+function edit(file, replacements) {
+  const zip = readFileSync(file);
+  const name = Buffer.from('xl/worksheets/sheet1.xml');
+  const [entry, end] = [zip.lastIndexOf(name) - 46, zip.length - 22];
+  const [local, directory] = [zip.readUInt32LE(entry + 42), zip.readUInt32LE(end + 16)];
+  const start = local + 30 + name.length + zip.readUInt16LE(local + 28);
+  let xml = inflateRawSync(zip.subarray(start, start + zip.readUInt32LE(entry + 20))).toString();
+  for (const [from, to] of Object.entries(replacements)) {
+    assert.ok(xml.includes(from), from);
+    xml = xml.replace(from, to);
+  }
+  const content = Buffer.from(xml);
+  zip.writeUInt32LE(0, entry + 8);
+  [crc32(content), content.length, content.length].forEach((value, at) => zip.writeUInt32LE(value, entry + 16 + 4 * at));
+  zip.writeUInt32LE(directory, entry + 42);
+  const header = Buffer.concat([zip.subarray(local, local + 4), zip.subarray(entry + 6, entry + 30), Buffer.alloc(2), name]);
+  zip.writeUInt32LE(directory + header.length + content.length, end + 16);
+  writeFileSync(file, Buffer.concat([zip.subarray(0, directory), header, content, zip.subarray(directory)]));
+}
+
+const all = async (goods) => (await goods().orderBy('_id', 'asc').get()).data;
+
+for (const conflict of ['merge', 'replace']) {
+  test(`${conflict} writes only the edits of a workbook, and reports a cell that both sides changed`, async () => {
+    const goods = await collection([
+      { _id: 'a', name: 'green', stock: 50, size: { h: 1, sold: 0 } },
+      { _id: 'b', name: 'black', stock: 20 },
+      { _id: 'c', name: 'erased', stock: 7 },
+    ]);
+    const file = path.join(folder, `${conflict}.xlsx`);
+    yunbase('db', 'export', goods.collectionName, '-f', file);
+    await goods().doc('a').update({ stock: _.inc(-1), size: { sold: _.inc(1) }, hot: true });
+    await goods().doc('b').update({ stock: _.inc(-2) });
+    await goods().doc('c').remove();
+    edit(file, { '>green<': '>white<', '"h":1': '"h":2', '<v>20</v>': '<v>100</v>' });
+
+    assert.throws(() => yunbase('db', 'import', goods.collectionName, file, '--conflict', conflict, '-o', 'json'), ({ status, stdout, stderr }) => {
+      assert.match(String(stderr), /line 3.*document "b".*"stock" was 20, is 100 in the table, and is now 18/);
+      assert.deepEqual([status, JSON.parse(stdout)], [5, { rows: 3, written: 1, skipped: 1, rejected: 1, conflicts: 1 }]);
+      return true;
+    });
+    assert.deepEqual(await all(goods), [
+      { _id: 'a', name: 'white', stock: 49, size: { h: 2, sold: 1 }, hot: true },
+      { _id: 'b', name: 'black', stock: 18 },
+    ]);
+
+    // Another collection gets all cells.
+    const copy = await collection([{ _id: 'a', name: 'other', stock: 1, size: {} }]);
+    yunbase('db', 'import', copy.collectionName, file, '--conflict', conflict);
+    assert.deepEqual((await all(copy)).map(({ name, stock }) => [name, stock]), [['white', 50], ['black', 100], ['erased', 7]]);
+  });
+}
+
+test('the conditions of an edit match missing fields, nulls, arrays and names with dots', async () => {
+  const goods = await collection();
+  const [stored, table] = ['goods.jsonl', 'goods.csv'].map((name) => path.join(folder, name));
+  writeFileSync(stored, '{"_id":"a","s":null,"tags":["x"],"gone":1}\n{"_id":"b","No.":1,"kept":"$k"}\n');
+  yunbase('db', 'import', goods.collectionName, stored);
+  writeFileSync(table, '_id,s.h,tags,added,No.\na,5,"[""y""]",new,\nb,,,,2\n');
+  yunbase('db', 'import', goods.collectionName, table, '--conflict', 'merge');
+  const edited = { _id: 'a', s: { h: '5' }, tags: ['y'], added: 'new' };
+  assert.deepEqual(await all(goods), [{ ...edited, gone: 1 }, { _id: 'b', 'No.': 2, kept: '$k' }]);
+  yunbase('db', 'import', goods.collectionName, table, '--conflict', 'replace');
+  assert.deepEqual(await all(goods), [edited, { _id: 'b', 'No.': 2 }]);
+});
