@@ -72,6 +72,12 @@ async function assertUsers(env, { orders, mode }) {
   assert.equal(read, mode === 'ADMINONLY' ? 'DATABASE_PERMISSION_DENIED' : orders.length);
 }
 
+/** The copy has the alias too, and comes first in the alphabet. */
+async function assertAliasLeadsToOriginal() {
+  const { access_token: token } = await client.auth(content.ALIAS, 'signin', content.USER);
+  assert.equal(JSON.parse(Buffer.from(token.split('.')[1], 'base64url')).aud, ENV);
+}
+
 async function assertSwitches(env, isOn = hadSwitches) {
   for (const name of ['prefix_redirects', 'infer_csv_types']) assert.equal(await setting(env, name), String(isOn), `${name} of ${env}`);
 }
@@ -203,6 +209,7 @@ for (const [release, added] of Object.entries(RELEASES)) {
       await client.cli(newKey, ENV, ...backupCommand('restore', '--all', '--yes'));
       await assertStage(ENV, 'latest');
       await assertStage(COPY_ENV, 'full');
+      await assertAliasLeadsToOriginal();
       await assertKeys();
       await assertSessions();
     });
@@ -254,6 +261,7 @@ for (const [release, added] of Object.entries(RELEASES)) {
       assert.deepEqual(names((await rpc('Cluster/ListEnvironments')).environments), [COPY_ENV, FUTURE_ENV, ENV]);
       await assertStage(ENV, 'latest');
       await assertDatabase(COPY_ENV, STAGES.full);
+      await assertAliasLeadsToOriginal();
       await assertKeys();
       await assertSessions();
     });

@@ -159,8 +159,8 @@ test('a failing drill backs off and keeps its alert across a restart, and drills
   assert.equal(Date.parse((await state()).next_drill), Date.parse(`${night}Z`) + 6 * 24 * HOUR_MS);
 });
 
-test('replacing a schedule warns if that ends its drills or its time of day', async () => {
-  assert.match((await site.attempt(backup('schedule', 'set'))).stderr, /the new schedule has no drills[^]*has no time of day/);
-  assert.doesNotMatch((await site.attempt(backup('schedule', 'set'))).stderr, /drills/);
+test('drills and their time of day end only on request', async () => {
+  assert.equal((await site.value(...backup('schedule', 'set'))).drill_every_s, 7 * 24 * 3600);
+  await site.refuses(backup('schedule', 'set', '--drill-every', 'off', '--full-at', 'any'), 0, /--drill-every: 7d → off\n.*--full-at: \S+ → any/);
   await site.cli('backup', 'schedule', 'remove');
 });

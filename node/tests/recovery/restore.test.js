@@ -114,6 +114,53 @@ test('documents of a copy do not expire until its triggers are started', async (
   await until(async () => (await site.ids('carts', 'paused')).length === 0);
 });
 
+test('the plan names each index, schema, variable and trigger that the restore changes, and no value', async () => {
+  const source = 'exports.main = () => 1;';
+  const deploy = (trigger) => site.deploy({ tick: { source, triggers: [trigger] } });
+  await site.cli('db', 'collection', 'create', 'goods');
+  await site.cli('db', 'index', 'create', 'goods', 'price', '--name', 'by_price', '--wait');
+  await site.cli('db', 'index', 'create', 'goods', 'code', '--name', 'by_code', '--wait');
+  await deploy({ name: 'yearly', type: 'timer', config: '0 0 0 1 1 * 2099' });
+  await site.cli('fn', 'config', 'tick', '--set', 'DISCOUNT=0.9', '--set', 'MODE=live');
+  await site.cli('backup', 'create', ...repo);
+  const differences = async (...words) => (await site.attempt(restore('--dry-run', ...words))).stderr.match(/(?<=these ).* are (added|removed|changed): .*/g);
+  assert.equal(await differences(), null);
+
+  for (const name of ['by_price', 'by_code']) await site.cli('db', 'index', 'drop', 'goods', name);
+  await site.cli('db', 'index', 'create', 'goods', 'code', '--name', 'by_code', '--unique', '--wait');
+  await site.cli('db', 'index', 'create', 'goods', 'sku', '--name', 'by_sku', '--unique', '--wait');
+  await site.cli('db', 'collection', 'validator', 'goods', '{"required": ["sku"]}');
+  await deploy({ name: 'restock', type: 'change', collection: 'goods' });
+  await site.cli('fn', 'config', 'tick', '--set', 'DISCOUNT=0.09', '--secret', `KEY=@${write('key', 'test-only')}`);
+  const ofCollection = [
+    'indexes are added: goods/by_price (price)', 'indexes are changed: goods/by_code (code UNIQUE → code)',
+    'indexes are removed: goods/by_sku (sku UNIQUE)', 'schemas are removed: goods',
+  ];
+  assert.deepEqual(await differences('--collection', 'goods'), ofCollection);
+  assert.deepEqual(await differences(), [
+    ...ofCollection, 'function versions are removed: tick/2', 'functions are changed: tick (v2 → v1)', 'secrets are removed: tick/KEY',
+    'timers are added: tick/yearly', 'triggers are removed: tick/restock', 'variables are changed: tick/DISCOUNT',
+  ]);
+  await site.cli(...restore());
+  assert.equal(await differences(), null);
+  await site.cli('fn', 'delete', 'tick', '--yes');
+});
+
+test('a change of the schedule keeps the omitted values, and prints its differences', async () => {
+  const set = (...words) => ['backup', 'schedule', 'set', '--repo', path.join(scratch, 'kept'), ...words];
+  const settings = async () => {
+    const { every_s, keep_s, drill_every_s, rate_limit, full_at } = await site.value('backup', 'schedule', 'show');
+    return [every_s / 86400, keep_s / 86400, drill_every_s / 86400, rate_limit, full_at];
+  };
+  await site.cli(...set('--keep', '90d', '--every', '2d', '--rate-limit', '2mbit'));
+  await site.refuses(set('--full-at', '03:00+08:00'), 0, /^change --full-at: any → 03:00\+08:00\n$/);
+  await site.refuses(set('--keep', '7d', '--drill-every', '36h', '--dry-run'), 0, /--keep: 90d → 7d\n.*--drill-every: off → 36h\n.*deletes .* older than 7d/);
+  assert.deepEqual(await settings(), [2, 90, 0, '2mbit', '03:00+08:00']);
+  await site.cli(...set('--full-at', 'any', '--rate-limit', 'auto'));
+  assert.deepEqual(await settings(), [2, 90, 0, 'auto', null]);
+  await site.cli('backup', 'schedule', 'remove');
+});
+
 test('--all restores the environments and documents that existed at the moment', async () => {
   const all = ['--repo', path.join(scratch, 'continuous'), '--all'];
   const restored = async (...words) => (await site.rows('backup', 'restore', ...all, ...words)).map(({ environment }) => environment);

@@ -96,8 +96,10 @@ test('a restore to an earlier moment keeps the later payments, and a copy gets n
   assert.match(definitions.find((one) => one.includes('_sys.pay_notices')), /by_due/);
 
   await site.cli('policy', 'set', 'triggers=true');
-  await shop.pay(open);
-  assert.deepEqual(await numbers('payments'), ['still-open']);
+  assert.equal(await shop.outside.wechat.pay.send(shop.outside.wechat.pay.requestPayment(open)), 204);
+  const held = await until(async () => (await site.rows('wechat', 'notices')).find((one) => one.out_trade_no === 'still-open' && one.abandoned));
+  await site.cli('wechat', 'notices', '--retry', held.id);
+  await retry(async () => assert.deepEqual(await numbers('payments'), ['still-open']));
   for (const { id } of await site.rows('wechat', 'notices', '--finished')) await site.cli('wechat', 'notices', '--redeliver', id);
   await retry(async () => assert.deepEqual(await numbers('payments'), ['placed-after', 'placed-before', 'still-open']));
 
@@ -133,7 +135,7 @@ test('unhandled changes are listed, and a revoked first key stays revoked', asyn
 
   await shop.replace({ bootstrap_env: '', bootstrap_secret_id: first.secretId, bootstrap_secret_key_file: write('kept.key', first.secretKey) });
   site = Object.assign(shop.site, first);
-  await site.refuses(['backup', 'restore', '--all', '--yes'], 0, new RegExp(`were revoked.*${first.secretId}[^]*_sys.function_dead_letters\`, for: orders`));
+  await site.refuses(['backup', 'restore', '--all', '--yes'], 0, new RegExp(`were revoked.*${first.secretId}[^]*fn dead-letters\` lists, for: orders`));
   await site.refuses(['key', 'list'], 3, /./);
   Object.assign(site, { secretId: owner.secretId, secretKey: owner.secretKey });
   await site.cli('backup', 'restore', '--repo', single, '--as', 'single', '--yes');

@@ -114,7 +114,15 @@ test('a restore in place', async () => {
   const second = await stateOf(shop);
   const unchanged = BACKED_UP.map(({ name }) => name).filter((name) => JSON.stringify(first[name]) === JSON.stringify(second[name]));
   assert.deepEqual(unchanged, CONSTANT);
-  assert.match(await restore('--at', at), /notices \(1\) are held .*: payment\/\d+\/paid-2\n/);
+  const plan = await restore('--at', at);
+  assert.match(plan, /notices \(1\) are held .*: payment\/\d+\/paid-2\n/);
+  // The plan names each setting that only the present has, whatever its kind.
+  const named = plan.split('\n').filter((line) => / are removed: /.test(line)).flatMap((line) => line.split(' are removed: ')[1].split(', '));
+  const settings = TABLE.filter(({ name, home, restore, user }) => home === 'Environment' && ['RollBack', 'Custom'].includes(restore) && user === 'Unrelated' && name !== '_sys.visit_days');
+  const lost = settings.flatMap(({ name }) => second[name].filter(({ _id }) => !first[name].some((one) => one._id === _id)).map(({ _id }) => _id));
+  assert.ok(lost.length > 0);
+  assert.deepEqual(named.sort(), lost.sort());
+  assert.match(plan, /functions are changed: events \(v2 → v1\)\n[^]*sites are changed: site \(v2 → v1\)\n/);
 
   const state = await stateOf(shop);
   const uids = first['_sys.users'].map(({ _id }) => _id);
@@ -125,6 +133,8 @@ test('a restore in place', async () => {
     const [past, present] = [first[row.name], second[row.name]];
     if (['_sys.removed_users', '_sys.pay_notices'].includes(row.name)) return undefined;
     if (row.restore === 'RollBack') return past;
+    if (row.name === '_sys.pay_orders') return present.map((one) => (/^payment\/.*\/(paid-2|open-second)$/.test(one._id) ? { ...one, may_be_lost: true } : one));
+    if (row.name === '_sys.pay_refunds') return present.map((one) => (one.out_trade_no === 'paid-2' ? { ...one, unanswered_at_ms: Date.UTC(9999, 0) } : one));
     if (row.restore === 'Revocable') return present.filter(({ uid }) => !unknown.includes(uid));
     if (row.restore !== 'Custom') return present;
     return custom(row, {

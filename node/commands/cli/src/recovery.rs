@@ -2,15 +2,20 @@
 //!
 //! The program has the rest, because it needs the node's configuration and starts a node.
 
+mod empty;
+
 use std::collections::BTreeMap;
 use std::io::IsTerminal as _;
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::Duration;
 
 use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
 use tonic::Code;
-use yunbase_backup::{Access, Everything, Location, RecoveryFile, Repository, Restore, shown};
+use yunbase_backup::{
+    Access, Cluster, Everything, Location, RecoveryFile, Repository, Restore, shown,
+};
 use yunbase_base::policy::names::{OUTSIDE_CALLS, TRIGGERS};
 use yunbase_client::auth::Credentials;
 use yunbase_client::proto::{
@@ -192,6 +197,44 @@ impl HistoryArgs {
         Ok(chosen.clone())
     }
 
+    /// Plans the restore of all that `cluster` had, in the order in which it runs.
+    async fn plan(
+        &self,
+        repository: &Repository,
+        cluster: &str,
+        target: Arc<dyn Cluster>,
+    ) -> Result<Everything, CliError> {
+        let request = RunRestoreRequest {
+            restore: Some(StartRestoreRequest {
+                at_ms: self.at.unwrap_or(0),
+                ..Default::default()
+            }),
+            cluster: cluster.to_owned(),
+            skips_damaged: self.skip_damaged,
+            ..Default::default()
+        };
+        let mut everything =
+            Everything::prepare(repository, target, &request, &self.timeline).await?;
+        everything
+            .restores
+            .sort_by_key(Restore::source_created_at_ms);
+        for (env, reason) in &everything.skipped {
+            eprintln!("skip environment {env}: {reason}");
+        }
+        Ok(everything)
+    }
+
+    /// Says what a recovery of `cluster` restores, and how the result differs from the lost cluster.
+    #[doc(hidden)]
+    pub async fn explain(&self, repository: &Repository, cluster: &str) -> Result<(), CliError> {
+        let everything = Box::pin(self.plan(repository, cluster, Arc::new(empty::Empty))).await?;
+        for env in &everything.missing {
+            eprintln!("warning: environment {env} existed, but has no usable backup");
+        }
+        everything.restores.iter().for_each(explain);
+        Ok(())
+    }
+
     /// The options that select this history of `cluster`.
     pub fn options(&self, cluster: &str) -> String {
         let at = self.at.map(|at_ms| format!(" --at {}", shown(at_ms)));
@@ -237,22 +280,8 @@ impl NewCluster {
         history: &HistoryArgs,
         cluster: &str,
     ) -> Result<Everything, CliError> {
-        let request = RunRestoreRequest {
-            restore: Some(StartRestoreRequest {
-                at_ms: history.at.unwrap_or(0),
-                ..Default::default()
-            }),
-            cluster: cluster.to_owned(),
-            skips_damaged: history.skip_damaged,
-            ..Default::default()
-        };
         let remote = Remote::connect(self.target.clone()).await?;
-        let everything =
-            Everything::prepare(repository, remote, &request, &history.timeline).await?;
-        for (env, reason) in &everything.skipped {
-            eprintln!("skip environment {env}: {reason}");
-        }
-        Ok(everything)
+        history.plan(repository, cluster, remote).await
     }
 
     /// Runs one of the planned restores, and returns what could not be restored.

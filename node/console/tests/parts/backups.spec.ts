@@ -205,7 +205,11 @@ test('a timeline is chosen, and the plan shows its source and notes', async ({ p
   await form.getByLabel('Moment').selectOption('latest');
   await form.getByLabel('Destination').selectOption('inPlace');
   await form.getByRole('button', { name: 'Show plan' }).click();
-  await expect(form.getByRole('note')).toHaveText([/sign in again: ann, <img.*, 3 more$/, 'a warning of a newer node']);
+  await expect(form.getByRole('note')).toHaveText([
+    /sign in again: ann, <img.*, 3 more$/,
+    'Indexes that will be removed: goods/sku (sku UNIQUE)',
+    'a warning of a newer node',
+  ]);
   await expect(form).toContainText('prod-t2');
 
   // A timeline belongs to one environment.

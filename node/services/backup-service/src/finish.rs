@@ -3,6 +3,7 @@
 //! Both first change the restore's record in group 0, so only one of them proceeds.
 
 mod notices;
+mod payments;
 
 use std::time::{Duration, Instant};
 
@@ -108,7 +109,7 @@ impl LocalCluster {
             // An earlier attempt of this call has moved the collections.
             None => open,
         };
-        Box::pin(self.hold_concurrent_notices(&open.record))
+        Box::pin(self.hold_concurrent_notices(&open.record, settings.is_some()))
             .await
             .map_err(failed)?;
         changes.expect_id(RESTORES, env, &open);
@@ -313,7 +314,8 @@ impl LocalCluster {
         if settings.is_some() {
             self.advance_timers(area).await?;
         }
-        Box::pin(self.hold_listed_notices(area)).await?;
+        Box::pin(self.mark_later_payments(area)).await?;
+        Box::pin(self.hold_listed_notices(area, settings.is_some())).await?;
         // The triggers' positions refer to the change log of the past, or of another cluster.
         let position =
             yunbase_faas::change_log_position(&*self.execute, &area.env, self.deadline());

@@ -6,7 +6,7 @@
 //! | `area`, `target` | the hidden area of a restore, and writing to it |
 //! | `authority`, `finish` | keeps the present credentials; adopts the area or cancels the restore |
 //! | `erasures`, `unhandled` | repeats erasures of users; lists the changes that triggers had not handled |
-//! | `settings`, `carried` | the parts of an environment that are stored in group 0 |
+//! | `settings`, `carried`, `aliases` | the parts of an environment that are stored in group 0 |
 //! | `data_service` | offers all of these to the command line |
 //! | `schedule`, `scheduler`, `archiver`, `drills` | the backups and drills that the cluster runs by itself |
 //! | `folder` | which nodes have the schedule's folder, and requests through them |
@@ -15,6 +15,7 @@
 //! | `service`, `restore_service`, `restore_job` | their API, and restores that run on a node |
 //! | `health`, `recovery_file` | their state, for metrics, alerts and `doctor` |
 
+mod aliases;
 mod archiver;
 mod area;
 mod authority;

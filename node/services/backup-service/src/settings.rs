@@ -8,16 +8,15 @@ use yunbase_auth::keys::was_revoked;
 use yunbase_auth::operators::records::{OPERATORS, OperatorRecord};
 use yunbase_backup::CLUSTER;
 use yunbase_base::call::{Failure, KeyDirectory as _, Retry};
-use yunbase_base::clock::now_ms;
-use yunbase_base::cluster::aliases::{ALIASES, AliasRecord};
 use yunbase_base::cluster::records::{KEYS, KeyRecord, REVOKED_KEYS};
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::policy::names::{APPSECRET, FILES_URL, OUTSIDE_CALLS, TRIGGERS};
-use yunbase_base::policy::{POLICIES, Policy, PolicyRecord};
+use yunbase_base::policy::{Compatibility, POLICIES, Policy, PolicyRecord};
 use yunbase_base::secret_box::SecretBox;
 use yunbase_base::system_store::{Changes, raw};
 
 use super::LocalCluster;
+use super::aliases::Precedence;
 use super::carried::{Carried, Destination};
 
 /// Stored in repositories as BSON, so a new field needs a default.
@@ -28,6 +27,9 @@ pub(super) struct Settings {
     keys: Vec<KeyRecord>,
     policy: PolicyRecord,
     aliases: Vec<String>,
+    /// Those of them that led to another environment. Releases up to 0.5.0 did not record it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    outranked: Option<Precedence>,
     /// Decrypts the secrets in the environment's documents.
     pub(super) secret_key: String,
     operators: Vec<OperatorRecord>,
@@ -90,6 +92,7 @@ impl LocalCluster {
             settings.level = Some(self.map.lifecycle().level());
             settings.policy = self.map.policy(env).unwrap_or_default().record(env);
             settings.aliases = self.map.aliases_of(env);
+            settings.outranked = Some(self.outranked(env, &settings.aliases).await?);
             settings.secret_key = SecretBox::of_cluster(self.map.clone()).export_key(env)?;
         }
         Ok(raw(&settings)?.into_bytes().into())
@@ -190,6 +193,10 @@ impl LocalCluster {
                 false => policy.set(OUTSIDE_CALLS, "false").map_err(invalid)?,
             }
         }
+        // The environment gets the merchants and senders of another one. If it had them already, its owner has chosen.
+        if source != env && !descends && policy.compatibility() >= Compatibility::V0_6 {
+            policy.set(OUTSIDE_CALLS, "false").map_err(invalid)?;
+        }
         match is_in_place && present.allows(TRIGGERS) {
             true => policy.unset(TRIGGERS).map_err(invalid)?,
             false => policy.set(TRIGGERS, "false").map_err(invalid)?,
@@ -230,17 +237,9 @@ impl LocalCluster {
         // The old name stays in file ids and in code.
         let mut aliases = settings.aliases;
         aliases.push(source.to_owned());
-        let present = self.map.aliases_of(env);
-        aliases.retain(|alias| alias != env && !present.contains(alias));
-        for alias in aliases {
-            let record = AliasRecord {
-                id: format!("{env}/{alias}"),
-                env: env.to_owned(),
-                alias,
-                added_at_ms: now_ms(),
-            };
-            changes.put(ALIASES, &record.id, &record)?;
-        }
+        let outranked = settings.outranked.filter(|_| source == env && !is_own);
+        self.import_aliases(env, aliases, &outranked.unwrap_or_default(), changes)
+            .await?;
         // A key belongs to one environment, so a copy gets none. A purge ends the keys for good.
         if source == env && !was_purged {
             self.import_keys(settings.keys, changes).await?;

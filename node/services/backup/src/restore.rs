@@ -7,12 +7,15 @@ mod bans;
 mod blocks;
 mod catalog;
 mod choose;
+mod differences;
 mod erasures;
 mod everything;
 mod kept;
+mod later;
 mod load;
 mod losses;
 mod moment;
+mod names;
 mod notes;
 mod payments;
 mod revocations;
@@ -45,6 +48,7 @@ pub use self::bans::{KEPT_BY, Returning, records_of_ban};
 use self::blocks::Blocks;
 use self::catalog::{Catalog, Tracked};
 use self::choose::{Choice, choose};
+use self::differences::Written;
 use self::erasures::Erasures;
 pub use self::erasures::{ERASURE_PREFIX, ERASURES_LOADED};
 pub use self::everything::Everything;
@@ -53,6 +57,7 @@ use self::load::Loader;
 use self::losses::Losses;
 use self::notes::{USERS, Users, documents_of, text_of};
 use self::payments::Payments;
+pub use self::payments::{ORDERS, REFUNDS};
 pub use self::revocations::GAVE_UP_OPENID;
 use self::undone::Deliveries;
 use self::unhandled::{Backlog, TRIGGERS};
@@ -102,6 +107,7 @@ pub struct Restore {
     erasures: Erasures,
     payments: Payments,
     deliveries: Deliveries,
+    written: Written,
     unhandled: Vec<Unhandled>,
 }
 
@@ -155,12 +161,13 @@ impl Restore {
         // The restore itself reports a damaged page.
         let triggers = triggers.or_else(|error| error.into_damage().map(|_| Vec::new()))?;
         let mut backlog = Backlog::new(base.iter().find(|one| one.name == TRIGGERS), &triggers);
-        let mut deliveries = Deliveries::default();
+        let (mut deliveries, mut written) = (Deliveries::default(), Written::new());
         let mut follow = |event: &Event| {
             catalog.apply(event);
             users.apply(event);
             backlog.apply(event);
             deliveries.apply(event);
+            written.apply(event);
         };
         let (links, end) = scan(&chain, &mut follow, limit, &losses).await?;
         let at_ms = at_ms.unwrap_or(head.until_ms);
@@ -194,11 +201,13 @@ impl Restore {
                 "the name `{target}` belongs to a deleted environment; use --as, or run `yunbase env restore {target}` or `yunbase env purge {target} --yes`"
             )));
         }
-        notes.extend(
-            present
-                .as_ref()
-                .and_then(|present| notes::changed_rules(&collections, present)),
-        );
+        if let Some(present) = &present {
+            notes.extend(differences::of_definitions(
+                &collections,
+                present,
+                only.is_empty(),
+            ));
+        }
         let plan = RestorePlan {
             target: target.clone(),
             creates_environment: present.is_none(),
@@ -245,6 +254,7 @@ impl Restore {
             erasures: Erasures::new(),
             payments: Payments::new(),
             deliveries,
+            written,
             unhandled: if only.is_empty() {
                 backlog.into_changes()
             } else {

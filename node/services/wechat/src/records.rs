@@ -94,6 +94,9 @@ pub(crate) struct Order {
     pub(crate) reported: Vec<String>,
     /// The openid of the user who has paid.
     pub(crate) payer: Option<String>,
+    /// Set by a restore to a moment before the order was placed, until the app places it again.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) may_be_lost: bool,
 }
 
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
@@ -153,7 +156,8 @@ pub(crate) struct RefundNumbers {
     pub(crate) requested_at: bson::DateTime,
     /// The refunded amount. Releases up to 0.4.0 did not store it.
     pub(crate) fen: Option<i64>,
-    /// The time of the last request, until the app has learned the outcome. Releases up to 0.4.0 ignore it.
+    /// The time of the last request, until the app has learned the outcome. Releases up to 0.4.0 ignore it. A restore to an
+    /// earlier moment sets it to [`ABANDONED_MS`].
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) unanswered_at_ms: Option<i64>,
 }
@@ -223,6 +227,9 @@ pub(crate) struct Notice {
     /// Whether a payment has been held, so that only an operator can have made it due.
     #[serde(default)]
     pub(crate) ignores_refunds: bool,
+    /// The same for a payment that has been held because a restore may have lost its order.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) ignores_loss: bool,
     /// Since when it has been unknown whether the order has a refund.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) postponed_at_ms: Option<i64>,

@@ -82,6 +82,9 @@ impl RestoreArgs {
                 ),
             ));
         }
+        if self.change.dry_run || !self.yes {
+            self.history.explain(&repository, &source).await?;
+        }
         if self.change.dry_run {
             return self.output.printed(would(format!(
                 "recover cluster {source} into {}",

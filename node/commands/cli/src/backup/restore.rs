@@ -171,7 +171,10 @@ impl RestoreArgs {
             .collect();
         let plans: Vec<_> = restores.iter().map(Restore::describe).collect();
         // The cluster's settings may revoke the key that this command uses.
-        restores.sort_by_key(|restore| restore.plan().target == yunbase_backup::CLUSTER);
+        restores.sort_by_key(|restore| {
+            let is_cluster = restore.plan().target == yunbase_backup::CLUSTER;
+            (is_cluster, restore.source_created_at_ms())
+        });
         for restore in restores.into_iter().filter(|_| !self.change.dry_run) {
             problems.extend(run(restore).await.inspect_err(|error| self.advise(error))?);
         }

@@ -1,12 +1,11 @@
 //! `yunbase backup schedule`.
 
-use std::str::FromStr;
-use std::time::Duration;
+mod set;
 
 use clap::Subcommand;
 use serde_json::{Value, json};
 use tonic::{Code, Response, Status};
-use yunbase_backup::{Access, PAUSED, RateLimit, TimeOfDay, shown};
+use yunbase_backup::{Access, PAUSED, shown};
 use yunbase_client::proto::backups_client::BackupsClient;
 use yunbase_client::proto::{
     BackupSchedule, GetBackupScheduleRequest, GetBackupScheduleResponse,
@@ -15,45 +14,20 @@ use yunbase_client::proto::{
 use yunbase_proto::restores_client::RestoresClient;
 use yunbase_proto::{
     GetTransferSettingsRequest, GetTransferSettingsResponse, ListDrillsRequest, ListDrillsResponse,
-    SetDrillIntervalRequest, SetTransferSettingsRequest, TransferSettings,
 };
 
-use super::{RepositoryArgs, Shared};
+use super::Shared;
 use crate::exit::Exit;
 use crate::failure::CliError;
 use crate::management::Management;
-use crate::moment::parse_length;
 use crate::output::{ChangeArgs, Printed, would};
 
 const DAY_S: u32 = 86_400;
 
 #[derive(Debug, Subcommand)]
 pub(super) enum Verb {
-    /// Set the schedule, replacing any other; a folder must be an absolute path on the nodes
-    Set {
-        #[command(flatten)]
-        repository: RepositoryArgs,
-        /// Time between full backups
-        #[arg(long, default_value = "1d", value_name = "DURATION", value_parser = parse_length)]
-        every: Duration,
-        /// Keep every moment of this period; backups that `create` took are never pruned by the schedule
-        #[arg(long, default_value = "7d", value_name = "DURATION", value_parser = parse_length)]
-        keep: Duration,
-        /// Take only the full backups, without the changes between them
-        #[arg(long)]
-        full_only: bool,
-        /// Time between drills of each environment, which need room for a second copy of it [default: none]
-        #[arg(long, value_name = "DURATION", value_parser = parse_drill_interval)]
-        drill_every: Option<u32>,
-        /// Upload rate, such as 1.5mbit, or off [default: auto, which takes less than a third of a slow line to an S3 service]
-        #[arg(long, value_name = "RATE", value_parser = checked::<RateLimit>)]
-        rate_limit: Option<String>,
-        /// Time of day of the full backups and drills after the first, with its zone, such as 03:00+08:00 [default: any]
-        #[arg(long, value_name = "TIME", value_parser = checked::<TimeOfDay>)]
-        full_at: Option<String>,
-        #[command(flatten)]
-        change: ChangeArgs,
-    },
+    /// Set or change the schedule; omitted values stay, and a folder must be an absolute path on the nodes
+    Set(set::SetArgs),
     /// Show the schedule, and the last restorable moment of each environment
     Show,
     /// Start a schedule that was restored from another cluster, which must have stopped
@@ -62,21 +36,13 @@ pub(super) enum Verb {
     Remove(ChangeArgs),
 }
 
-fn seconds(flag: &str, length: Duration) -> Result<u32, CliError> {
-    u32::try_from(length.as_secs())
-        .map_err(|_| CliError::usage(format!("{flag} exceeds the limit of {} s", u32::MAX)))
-}
-
-/// Checked here too, so that a wrong value does not leave a schedule without drills.
-fn parse_drill_interval(text: &str) -> Result<u32, String> {
-    let seconds = u32::try_from(parse_length(text)?.as_secs()).ok();
-    seconds
-        .filter(|seconds| *seconds >= 60)
-        .ok_or_else(|| format!("expected 60s to {}s", u32::MAX))
-}
-
-fn checked<T: FromStr<Err = String>>(text: &str) -> Result<String, String> {
-    text.parse::<T>().map(|_| text.to_owned())
+fn default_schedule() -> BackupSchedule {
+    BackupSchedule {
+        every_s: DAY_S,
+        keep_s: 7 * DAY_S,
+        continuous: true,
+        ..BackupSchedule::default()
+    }
 }
 
 /// Treats a node of an earlier release, which lacks the method, as one with the default settings.
@@ -92,93 +58,7 @@ impl Verb {
         let management = Management::of(&shared.target.resolve()?).await?;
         let mut client = BackupsClient::new(management.channel());
         match self {
-            Self::Set {
-                repository,
-                every,
-                keep,
-                full_only,
-                drill_every,
-                rate_limit,
-                full_at,
-                change,
-            } => {
-                if full_at.is_some() && every.as_secs() < u64::from(DAY_S) {
-                    return Err(CliError::usage("--full-at needs an --every of at least 1d"));
-                }
-                let key = repository.location().s3_key;
-                if key.as_ref().is_some_and(|key| key.token.is_some()) {
-                    return Err(CliError::usage(
-                        "a schedule cannot use a temporary S3 key, because it would expire; unset AWS_SESSION_TOKEN and use a permanent key",
-                    ));
-                }
-                let (s3_access_key_id, s3_secret_access_key) =
-                    key.map(|key| (key.id, key.secret)).unwrap_or_default();
-                let (password, one) = (repository.password()?, shared.one()?);
-                let schedule = Some(BackupSchedule {
-                    repository: repository.repo.clone(),
-                    environments: one.iter().cloned().collect(),
-                    every_s: seconds("--every", every)?,
-                    keep_s: seconds("--keep", keep)?,
-                    continuous: !full_only,
-                });
-                if change.dry_run {
-                    let what = one.as_deref().unwrap_or("all environments");
-                    return Ok(would(format!(
-                        "schedule backups of {what} to {}",
-                        repository.repo
-                    )));
-                }
-                let request = SetBackupScheduleRequest {
-                    schedule,
-                    password,
-                    s3_access_key_id,
-                    s3_secret_access_key,
-                };
-                client
-                    .set_backup_schedule(management.signed("Backups/SetBackupSchedule", request)?)
-                    .await?;
-                if drill_every.is_none() && drills(&management).await?.every_s > 0 {
-                    eprintln!(
-                        "warning: the new schedule has no drills, unlike the one that it replaces; repeat the command with --drill-every to keep them"
-                    );
-                }
-                let every_s = drill_every.unwrap_or(0);
-                let request = management.signed(
-                    "Restores/SetDrillInterval",
-                    SetDrillIntervalRequest { every_s },
-                )?;
-                let outcome = RestoresClient::new(management.channel())
-                    .set_drill_interval(request)
-                    .await;
-                match drill_every {
-                    Some(_) => outcome?.into_inner(),
-                    None => or_default(outcome)?,
-                };
-                let replaced = transfer(&management).await?.settings.unwrap_or_default();
-                if full_at.is_none() && !replaced.full_at.is_empty() {
-                    eprintln!(
-                        "warning: the new schedule has no time of day, unlike the one that it replaces; repeat the command with --full-at {} to keep it",
-                        replaced.full_at
-                    );
-                }
-                let is_default = rate_limit.is_none() && full_at.is_none();
-                let settings = Some(TransferSettings {
-                    rate_limit: rate_limit.unwrap_or_default(),
-                    full_at: full_at.unwrap_or_default(),
-                });
-                let request = management.signed(
-                    "Restores/SetTransferSettings",
-                    SetTransferSettingsRequest { settings },
-                )?;
-                let outcome = RestoresClient::new(management.channel())
-                    .set_transfer_settings(request)
-                    .await;
-                match is_default {
-                    false => outcome?.into_inner(),
-                    true => or_default(outcome)?,
-                };
-                show(&management).await
-            }
+            Self::Set(args) => args.run(shared, &management).await,
             Self::Show => show(&management).await,
             Self::Resume(change) if change.dry_run => show(&management)
                 .await
@@ -226,12 +106,7 @@ pub(crate) async fn resume(
     access: Option<&Access>,
 ) -> Result<(), CliError> {
     let GetBackupScheduleResponse { schedule, states } = stored(management).await?;
-    let default = access.map(|_| BackupSchedule {
-        every_s: DAY_S,
-        keep_s: 7 * DAY_S,
-        continuous: true,
-        ..BackupSchedule::default()
-    });
+    let default = access.map(|_| default_schedule());
     let mut schedule = schedule.or(default).ok_or_else(none)?;
     // It may name deleted environments, which the cluster would refuse.
     if !states.is_empty() {

@@ -12,9 +12,15 @@ export function PlanNote({ note: { kind, text, subjects, count } }: { note: Rest
   const more = count - subjects.length;
   const list = format.list(more > 0 ? [...subjects, t('plan.more', { number: format.number(more) })] : subjects);
   const number = format.number(count);
+  const [, sort, change] = /^(.+)_(added|removed|changed)$/.exec(kind) ?? [];
+  let shown = text;
+  if (i18n.exists(`backups:notes.${kind}`)) shown = t(`notes.${kind as 'payments'}`, { list, number });
+  else if (sort && i18n.exists(`backups:differences.sorts.${sort}`)) {
+    shown = t(`differences.${change as 'added'}`, { sort: t(`differences.sorts.${sort as 'indexes'}`), list });
+  }
   return (
     <Note tone="warn">
-      <Text>{i18n.exists(`backups:notes.${kind}`) ? t(`notes.${kind as 'payments'}`, { list, number }) : text}</Text>
+      <Text>{shown}</Text>
       {kind === 'damaged_backup' && (
         <span lang="en" className={styles.detail}>
           <Text>{text}</Text>

@@ -117,6 +117,7 @@ export function ScheduleForm({ schedule, onClose }: { schedule: BackupSchedule |
         <IntervalField label={t('schedule.every')} error={problems.every} value={every} onChange={setEvery} />
         <IntervalField label={t('schedule.keep')} error={problems.keep} value={keep} onChange={setKeep} />
       </div>
+      {schedule && keepS && keepS < schedule.keepS ? <Note tone="warn">{t('form.shorterKeep')}</Note> : null}
       <Checkbox isSelected={continuous} onChange={setContinuous}>
         {t('form.continuous')}
       </Checkbox>

@@ -10,7 +10,7 @@ use yunbase_proto::RunRestoreRequest;
 
 use super::losses::Losses;
 use super::notes::Settings;
-use super::{Restore, settings_at};
+use super::{Restore, names, settings_at};
 use crate::chain::Chain;
 use crate::cluster::{CLUSTER, Cluster, Retrying};
 use crate::error::{Error, Result};
@@ -181,6 +181,7 @@ impl Everything {
             };
             everything.skipped.push((env.clone(), reason));
         }
+        names::note_unrecorded_precedence(&mut everything.restores);
         match unused.first() {
             None => Ok(everything),
             Some(timeline) => Err(Error::NotFound(format!(

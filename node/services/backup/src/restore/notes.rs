@@ -2,17 +2,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use bson::{RawDocument, RawDocumentBuf};
+use bson::{Document, RawDocument};
 use futures::TryStreamExt as _;
 use serde::Deserialize;
+use yunbase_base::audit::record::CLUSTER_AUDIT;
 use yunbase_base::cluster::records::REVOKED_KEYS;
-use yunbase_base::policy::names::{FILES_URL, OUTSIDE_CALLS, TRIGGERS};
+use yunbase_base::policy::names::{APPSECRET, FILES_URL, OUTSIDE_CALLS, TRIGGERS};
 use yunbase_base::policy::{Compatibility, Policy, PolicyRecord, SETTINGS};
 use yunbase_base::state::{self, Backup, Copied, ERASURES, Home, State};
 use yunbase_proto::RestoreNote;
 use yunbase_protocol::proto::ReadChangesRequest;
 
-use super::catalog::Tracked;
 use super::{Restore, erasures, is_system};
 use crate::chain::Chain;
 use crate::cluster::CLUSTER;
@@ -24,11 +24,36 @@ pub(super) const OLD_CREDENTIALS: &str = "old_credentials";
 pub(super) const USERS: &str = "_sys.users";
 const TIMERS: &str = "_sys.function_timers";
 const SUBJECTS_MAX: usize = 20;
+/// The same for settings and payments, each of which the owner may have to enter again.
+const FULL_SUBJECTS_MAX: usize = 2000;
 
 /// A note whose text ends with its subjects; `None` if there are none.
-pub(super) fn note(kind: &str, text: &str, mut subjects: Vec<String>) -> Option<RestoreNote> {
+pub(super) fn note(kind: &str, text: &str, subjects: Vec<String>) -> Option<RestoreNote> {
+    limited_note(kind, text, subjects, SUBJECTS_MAX)
+}
+
+/// The same with all subjects, up to [`FULL_SUBJECTS_MAX`].
+pub(super) fn full_note(
+    kind: &str,
+    text: &str,
+    subjects: impl IntoIterator<Item = String>,
+) -> Option<RestoreNote> {
+    limited_note(
+        kind,
+        text,
+        subjects.into_iter().collect(),
+        FULL_SUBJECTS_MAX,
+    )
+}
+
+fn limited_note(
+    kind: &str,
+    text: &str,
+    mut subjects: Vec<String>,
+    limit: usize,
+) -> Option<RestoreNote> {
     let count = subjects.len();
-    subjects.truncate(SUBJECTS_MAX);
+    subjects.truncate(limit);
     let more = match count - subjects.len() {
         0 => String::new(),
         more => format!(" and {more} more"),
@@ -53,12 +78,44 @@ pub(super) struct Settings {
     #[serde(default)]
     pub(super) secret_key: String,
     #[serde(default)]
-    documents: BTreeMap<String, Vec<bson::Document>>,
+    documents: BTreeMap<String, Vec<Document>>,
+    #[serde(default)]
+    keys: Vec<Document>,
+    #[serde(default)]
+    operators: Vec<Document>,
+    #[serde(default)]
+    pub(super) aliases: Vec<String>,
+    /// The environment that each of the aliases led to, if that was another one.
+    pub(super) outranked: Option<BTreeMap<String, String>>,
 }
 
 impl Settings {
     fn policy(&self) -> Policy {
         Policy::from_backup(self.policy.clone(), self.level, &self.origin)
+    }
+
+    /// Its documents of the cluster that a restore can add, as `COLLECTION/NAME`. A copy gets only some of them.
+    fn records(&self, env: &str, is_copy: bool) -> BTreeSet<String> {
+        let own = [("keys", &self.keys), ("operators", &self.operators)];
+        let carried = self
+            .documents
+            .iter()
+            .map(|(name, all)| (name.as_str(), all));
+        let is_added = |row: &State| {
+            row.restore != state::Restore::Merge
+                && row.name != CLUSTER_AUDIT
+                && !(is_copy && row.copy == Copied::Drop)
+        };
+        let (prefix, mut records) = (format!("{env}/"), BTreeSet::new());
+        for (name, all) in own.into_iter().chain(carried) {
+            if state::find(CLUSTER, name).is_some_and(is_added) {
+                let ids = all.iter().flat_map(|one| one.get_str("_id"));
+                records.extend(
+                    ids.map(|id| format!("{name}/{}", id.strip_prefix(&prefix).unwrap_or(id))),
+                );
+            }
+        }
+        records
     }
 
     pub(super) fn decode(bytes: &[u8]) -> Self {
@@ -147,28 +204,6 @@ impl Users {
     }
 }
 
-pub(super) fn changed_rules(
-    restored: &BTreeMap<String, Tracked>,
-    present: &BTreeMap<String, RawDocumentBuf>,
-) -> Option<RestoreNote> {
-    fn rules(definition: &[u8]) -> Option<&RawDocument> {
-        RawDocument::from_bytes(definition)
-            .ok()?
-            .get_document("access")
-            .ok()
-    }
-    let changed = restored.iter().filter(|(name, one)| {
-        present
-            .get(*name)
-            .is_some_and(|now| rules(now.as_bytes()) != rules(&one.definition))
-    });
-    note(
-        "rules",
-        "the earlier access rules return for",
-        changed.map(|(name, _)| name.clone()).collect(),
-    )
-}
-
 fn expires(definition: &[u8]) -> bool {
     let indexes = RawDocument::from_bytes(definition).and_then(|one| one.get_array("indexes"));
     let mut indexes = indexes
@@ -192,21 +227,16 @@ impl Restore {
             let level = self.cluster.history(target, &[]).await?.level;
             restored.for_nodes_at(level).map_err(crate::Error::Unsafe)?;
         }
-        let mut is_paused = is_whole && (is_new || source != target);
-        if !is_new {
-            let settings = self.present_settings().await?;
-            if is_whole && settings.secret_key != Settings::decode(&self.settings).secret_key {
-                notes.extend(self.effects_of_another_key().await?);
-            }
-            let present = settings.policy();
-            is_paused |= !present.allows(TRIGGERS);
-            if is_whole {
-                notes.extend(note(
-                    "policy",
-                    "these policy settings return to their earlier values",
-                    self.policy_changes(&present),
-                ));
-            }
+        let present = match is_new {
+            true => None,
+            false => Some(self.present_settings().await?),
+        };
+        let is_paused = (is_whole && (is_new || source != target))
+            || present
+                .as_ref()
+                .is_some_and(|now| !now.policy().allows(TRIGGERS));
+        if is_whole {
+            notes.extend(Box::pin(self.effects_on_settings(present.as_ref())).await?);
         }
         notes.extend(Box::pin(self.effects_on_payments()).await?);
         if is_whole && self.collections.contains_key(USERS) {
@@ -232,22 +262,12 @@ impl Restore {
                 notes.extend(not_backed_up(state::of_environments()));
             }
         }
-        if is_whole && source != target {
-            let text = format!(
-                "unless you run `yunbase policy set {OUTSIDE_CALLS}=false --env {target}` before using the copy, it calls the original's"
-            );
-            let parties = state::of_environments().filter_map(|row| match row.copy {
-                Copied::Warn(party) if self.has_documents(row.name) => Some(party.to_owned()),
-                _ => None,
-            });
-            notes.extend(note("outside_calls", &text, parties.collect()));
-        }
         let behind: BTreeSet<String> = self
             .unhandled
             .iter()
             .map(|one| one.collection.clone())
             .collect();
-        let text = "changes that triggers had not handled yet are listed in `_sys.function_dead_letters`, for";
+        let text = "changes that triggers had not handled yet become dead letters, which `yunbase fn dead-letters` lists, for";
         notes.extend(note(
             "unhandled_changes",
             text,
@@ -280,6 +300,70 @@ impl Restore {
         Ok(notes)
     }
 
+    /// For a whole environment. `present` is `None` if it is new.
+    async fn effects_on_settings(&self, present: Option<&Settings>) -> Result<Vec<RestoreNote>> {
+        let (source, target) = (&self.chain.env, &self.plan.target);
+        let restored = Settings::decode(&self.settings);
+        let is_own = self.cluster.history(target, &[]).await?.cluster == self.chain.cluster();
+        let descends = present.is_some_and(|now| now.secret_key == restored.secret_key);
+        let mut notes = self.effects_on_aliases(&restored, present, is_own);
+        if let Some(present) = present {
+            if !descends {
+                notes.extend(self.effects_of_another_key().await?);
+            }
+            let (policy, text) = (
+                present.policy(),
+                "these policy settings return to their earlier values",
+            );
+            notes.extend(full_note("policy", text, self.policy_changes(&policy)));
+            notes.extend(self.differences().await?);
+            let is_own_past = match is_own {
+                true => restored.origin.is_empty() || restored.origin == present.origin,
+                false => descends,
+            };
+            if source != target || !is_own_past {
+                notes.extend(self.added_records(&restored, present, source != target || is_own));
+            }
+            if source != target && policy.allows(TRIGGERS) {
+                let text = "timers, triggers, payment notices and TTL expiry are paused until you run `yunbase policy set triggers=true` in";
+                notes.extend(note("triggers_paused", text, vec![target.clone()]));
+            }
+        }
+        if source == target {
+            return Ok(notes);
+        }
+        if !descends && restored.policy().compatibility() >= Compatibility::V0_6 {
+            let text = format!(
+                "the copy calls no merchant, sender or service until you run `yunbase policy set {OUTSIDE_CALLS}=true` in"
+            );
+            notes.extend(note("outside_calls_off", &text, vec![target.clone()]));
+        } else if present.is_none_or(|now| now.policy().allows(OUTSIDE_CALLS)) {
+            let text = format!(
+                "unless you run `yunbase policy set {OUTSIDE_CALLS}=false --env {target}` before using the copy, it calls the original's"
+            );
+            let parties = state::of_environments().filter_map(|row| match row.copy {
+                Copied::Warn(party) if self.has_documents(row.name) => Some(party.to_owned()),
+                _ => None,
+            });
+            notes.extend(note("outside_calls", &text, parties.collect()));
+        }
+        Ok(notes)
+    }
+
+    /// The keys, forms, operators and the like that the target lacks and takes from the backup.
+    fn added_records(
+        &self,
+        restored: &Settings,
+        present: &Settings,
+        is_copy: bool,
+    ) -> Option<RestoreNote> {
+        let mut added = restored.records(&self.chain.env, is_copy);
+        let known = present.records(&self.plan.target, false);
+        added.retain(|record| !known.contains(record));
+        let text = "unless this cluster has removed or revoked them, these records are added";
+        full_note("records_added", text, added)
+    }
+
     pub(super) fn has_documents(&self, collection: &str) -> bool {
         (self.collections.get(collection)).is_some_and(|one| one.documents + one.changes > 0)
     }
@@ -295,14 +379,18 @@ impl Restore {
     }
 
     async fn effects_on_cluster(&self) -> Result<Vec<RestoreNote>> {
-        let revoked = |settings: Settings| -> BTreeSet<String> {
+        let (present, restored) = (
+            self.present_settings().await?,
+            Settings::decode(&self.settings),
+        );
+        let revoked = |settings: &Settings| -> BTreeSet<String> {
             let keys = settings.documents.get(REVOKED_KEYS).into_iter().flatten();
             keys.flat_map(|key| key.get_str("_id"))
                 .map(str::to_owned)
                 .collect()
         };
-        let known = revoked(self.present_settings().await?);
-        let mut keys = revoked(Settings::decode(&self.settings));
+        let known = revoked(&present);
+        let mut keys = revoked(&restored);
         keys.retain(|key| !known.contains(key));
         let text = "these keys were revoked, and stop working in this cluster too";
         let mut notes = Vec::from_iter(note("revoked_keys", text, keys.into_iter().collect()));
@@ -312,6 +400,14 @@ impl Restore {
                     .iter()
                     .filter(|row| row.home != Home::Environment),
             ));
+            let text =
+                "backups do not have the dropped collections and deleted environments of cluster";
+            notes.extend(note(
+                "deleted_items",
+                text,
+                vec![self.chain.cluster().to_owned()],
+            ));
+            notes.extend(self.added_records(&restored, &present, false));
         }
         Ok(notes)
     }
@@ -351,9 +447,16 @@ impl Restore {
     }
 
     fn policy_changes(&self, present: &Policy) -> Vec<String> {
-        let restored = Settings::decode(&self.settings)
+        let mut record = Settings::decode(&self.settings)
             .policy()
-            .with_lists_of(present);
+            .with_lists_of(present)
+            .record(&self.plan.target);
+        // A copy starts without administrator credentials.
+        let is_copy = self.chain.env != self.plan.target;
+        record
+            .overrides
+            .retain(|(name, _)| !(is_copy && name == APPSECRET));
+        let restored = Policy::from(record);
         let overridden = present
             .overrides()
             .keys()

@@ -19,13 +19,16 @@ use crate::chain::Chain;
 use crate::error::Result;
 use crate::format::Kind;
 
-pub(super) const ORDERS: &str = "_sys.pay_orders";
+/// The orders and refunds that functions have requested with a callback.
+pub const ORDERS: &str = "_sys.pay_orders";
+/// The numbers and amounts of all refunds.
+pub const REFUNDS: &str = "_sys.pay_refunds";
 /// Merchants are not among them, because the moment may have been chosen to precede a break-in.
 const COLLECTIONS: [&str; 5] = [
     ORDERS,
     NOTICES,
     "_sys.pay_lookups",
-    "_sys.pay_refunds",
+    REFUNDS,
     "_sys.pay_refusals",
 ];
 const WRITES_AT_ONCE: usize = 1000;

@@ -9,13 +9,15 @@ use futures::TryStreamExt as _;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use yunbase_base::clock::now_ms;
-use yunbase_base::state::notices::{ALL_UNDONE, MARKER_PREFIX, NOTICES, is_financial};
+use yunbase_base::state::notices::{
+    ABANDONED_MS, ALL_UNDONE, MARKER_PREFIX, NOTICES, is_financial,
+};
 use yunbase_proto::RestoreNote;
 
 use super::Restore;
-use super::notes::note;
+use super::notes::{full_note, note};
 use super::payments::ORDERS;
-use crate::error::Result;
+use crate::error::{Result, shown};
 use crate::format::{Event, Kind};
 
 /// The kind of the note that counts the notices.
@@ -28,32 +30,72 @@ const IDS_PER_DOCUMENT: usize = 500;
 const NOTICE_LIFE_MS: i64 = 7 * 86_400_000;
 
 #[derive(Deserialize)]
-struct Notice {
+pub(super) struct Notice {
     #[serde(rename = "_id")]
-    id: String,
-    out_trade_no: String,
+    pub(super) id: String,
+    pub(super) out_trade_no: String,
     out_refund_no: String,
+    pub(super) received_at_ms: i64,
+    due_ms: Option<i64>,
     finished_at: Option<DateTime>,
+    undone_finish: Option<DateTime>,
     #[serde(default)]
-    discarded: bool,
+    pub(super) discarded: bool,
+}
+
+/// That a function has accepted a notice.
+#[derive(Clone, Copy)]
+pub(super) struct Acceptance {
+    at: DateTime,
+    /// Whether an earlier restore has undone it, and still holds the notice.
+    is_held: bool,
+}
+
+impl Acceptance {
+    /// Whether a restore changes nothing about it, given the notice's state at the restored moment.
+    fn outlasts(self, restored: Option<Self>) -> bool {
+        restored.is_some_and(|then| then.at == self.at && (self.is_held || !then.is_held))
+    }
+}
+
+impl Notice {
+    pub(super) fn acceptance(&self) -> Option<Acceptance> {
+        let held = self
+            .undone_finish
+            .filter(|_| self.due_ms == Some(ABANDONED_MS));
+        let at = self.finished_at.or(held).filter(|_| !self.discarded)?;
+        let is_held = self.finished_at.is_none();
+        Some(Acceptance { at, is_held })
+    }
 }
 
 #[derive(Deserialize)]
-struct Order {
+pub(super) struct Order {
     #[serde(rename = "_id")]
     id: String,
-    placed_at: DateTime,
+    pub(super) placed_at: DateTime,
     #[serde(default)]
-    reported: Vec<String>,
+    pub(super) reported: Vec<String>,
+}
+
+impl Order {
+    /// The id that the notice of its payment has; `None` for the record of a refund or of a callback.
+    pub(super) fn payment_notice(&self) -> Option<String> {
+        let parts: Vec<&str> = self.id.splitn(5, '/').collect();
+        match parts[..] {
+            ["payment", mch_id, _, _, number] => Some(format!("payment/{mch_id}/{number}")),
+            _ => None,
+        }
+    }
 }
 
 fn parse<T: DeserializeOwned>(document: &[u8]) -> Option<T> {
     bson::deserialize_from_slice(document).ok()
 }
 
-/// The `finished_at` of each notice that the backup's changes write, as of the restored moment.
+/// The acceptance of each notice that the backup's changes write, as of the restored moment.
 #[derive(Default)]
-pub(super) struct Deliveries(BTreeMap<String, Option<DateTime>>);
+pub(super) struct Deliveries(BTreeMap<String, Option<Acceptance>>);
 
 impl Deliveries {
     pub(super) fn apply(&mut self, event: &Event) {
@@ -61,7 +103,8 @@ impl Deliveries {
             && event.collection == NOTICES
             && let Some(notice) = parse::<Notice>(&item.document)
         {
-            self.0.insert(notice.id, notice.finished_at);
+            let acceptance = notice.acceptance();
+            self.0.insert(notice.id, acceptance);
         }
     }
 }
@@ -70,6 +113,10 @@ impl Restore {
     /// The `last_error` of a held payment whose order was placed after the restored moment.
     pub const LATER_ORDER: &'static str = "the order was placed after the restored moment; if the app no longer has it, enter it again and deliver the notice, or refund it";
 
+    /// Begins the `last_error` of a notice that the restore of one collection has held.
+    #[doc(hidden)]
+    pub const PARTLY_UNDONE: &'static str = "only one collection was restored, so a delivery repeats what the callback wrote to the others, such as a credit to a wallet; first restore those to the same moment too, or restore the whole environment";
+
     /// How many payment notices the plan undoes.
     pub fn undone_notices(&self) -> u64 {
         let note = self.notes.iter().find(|one| one.kind == NOTE);
@@ -77,7 +124,7 @@ impl Restore {
     }
 
     /// Visits the records that outlast the restore: those at the end of the timeline, and then the present ones.
-    async fn visit_kept<T: DeserializeOwned>(
+    pub(super) async fn visit_kept<T: DeserializeOwned>(
         &self,
         collection: &str,
         mut visit: impl FnMut(T) + Send,
@@ -99,12 +146,11 @@ impl Restore {
     async fn undone_ids(&self) -> Result<Vec<String>> {
         let (Deliveries(changed), mut undone) = (&self.deliveries, BTreeMap::new());
         self.visit_kept(NOTICES, |one: Notice| {
-            if one.finished_at.is_some()
-                && !one.discarded
+            if let Some(acceptance) = one.acceptance()
                 && is_financial(&one.id, &one.out_trade_no)
-                && changed.get(&one.id) != Some(&one.finished_at)
+                && !acceptance.outlasts(changed.get(&one.id).copied().flatten())
             {
-                undone.insert(one.id, one.finished_at);
+                undone.insert(one.id, acceptance);
             }
         })
         .await?;
@@ -118,7 +164,9 @@ impl Restore {
             for item in items.or_else(|error| error.into_damage().map(|_| Vec::new()))? {
                 if let Some(one) = parse::<Notice>(&item.document)
                     && !changed.contains_key(&one.id)
-                    && undone.get(&one.id) == Some(&one.finished_at)
+                    && undone
+                        .get(&one.id)
+                        .is_some_and(|now| now.outlasts(one.acceptance()))
                 {
                     undone.remove(&one.id);
                 }
@@ -134,14 +182,11 @@ impl Restore {
             return Ok(later);
         }
         self.visit_kept(ORDERS, |one: Order| {
-            let parts: Vec<&str> = one.id.splitn(5, '/').collect();
-            if let ["payment", mch_id, _, _, number] = parts[..] {
-                let id = format!("payment/{mch_id}/{number}");
-                if one.placed_at.timestamp_millis() > self.plan.at_ms
-                    && ids.binary_search(&id).is_ok()
-                {
-                    later.insert(id);
-                }
+            if one.placed_at.timestamp_millis() > self.plan.at_ms {
+                later.extend(
+                    one.payment_notice()
+                        .filter(|id| ids.binary_search(id).is_ok()),
+                );
             }
         })
         .await?;
@@ -176,24 +221,35 @@ impl Restore {
 
     pub(super) async fn effects_on_payments(&self) -> Result<Vec<RestoreNote>> {
         let (target, ids) = (&self.plan.target, self.undone_ids().await?);
+        let is_whole = !self.settings.is_empty();
         let text = format!(
-            "the writes of later payment callbacks are undone; their notices ({}) are held until you run `yunbase wechat notices --retry {ALL_UNDONE} --env {target}`",
+            "the writes of later payment callbacks are undone{}; their notices ({}) are held until you run `yunbase wechat notices --retry {ALL_UNDONE} --env {target}`",
+            if is_whole {
+                ""
+            } else {
+                " only in this collection"
+            },
             ids.len()
         );
         let later = self.of_later_orders(&ids).await?;
-        let mut notes = Vec::from_iter(note(NOTE, &text, ids));
+        let mut notes = Vec::from_iter(full_note(NOTE, &text, ids));
+        if !is_whole && !notes.is_empty() {
+            let text = "delivering those notices repeats what the callbacks wrote to other collections, such as a credit to a wallet; restore the whole environment instead, or before the delivery restore each collection that they write to the same moment";
+            notes.extend(note("repeated_writes", text, vec![shown(self.plan.at_ms)]));
+        }
         let text = "these paid orders were placed after the moment, so the app may lose them; enter them again before you deliver their notices, or refund them";
-        notes.extend(note("later_orders", text, later.into_iter().collect()));
+        notes.extend(full_note("later_orders", text, later));
         if !notes.is_empty() && self.cluster.history(target, &[]).await?.level < FEATURE_LEVEL {
             let text = "a node of an earlier release does not hold those notices; finish the upgrade first, or repeat each with `yunbase wechat notices --redeliver ID` in";
             notes.extend(note("unheld_payments", text, vec![target.clone()]));
         }
         let text = "notices expire after seven days, so enter these later payments and refunds from the merchant's bill";
-        notes.extend(note(
+        notes.extend(full_note(
             "expired_payments",
             text,
             self.expired_numbers().await?,
         ));
+        notes.extend(Box::pin(self.later_payments()).await?);
         Ok(notes)
     }
 

@@ -1,7 +1,8 @@
 //! Refuses a refund that may be the retry of another one under a new number, which WeChat Pay would pay out twice.
 //!
 //! A request is stored as unanswered before it is sent. It stays so until the app gets the refund in a result or accepts its
-//! notice; a lookup does not change that. An interrupted request therefore errs towards a refusal.
+//! notice; a lookup does not change that. An interrupted request therefore errs towards a refusal. A restore makes the later refunds
+//! unanswered again.
 
 use std::time::Duration;
 
@@ -130,7 +131,9 @@ impl Unanswered {
     pub(super) fn refusal(&self, key: &OrderKey) -> Refusal {
         let (earlier, number, fen) = (&self.number, &key.number, key.fen);
         let outcome = match self.is_made {
-            true => "was made, but the app has not received its result",
+            true => {
+                "was made, but the app has not received its result, or has lost it in a restore"
+            }
             false => "is in progress or still has an unknown outcome",
         };
         Refusal {

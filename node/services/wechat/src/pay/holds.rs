@@ -1,7 +1,7 @@
 //! Holds the payment notice of a refunded order for the operator, because its function would deliver the goods.
 //!
 //! The check precedes every attempt: a shop is most likely to refund an order while its callback is failing. After a restore,
-//! the notice of a refund also waits for that of its payment.
+//! the payment of an order that the app may have lost is held too, and the notice of a refund waits for that of its payment.
 
 use std::time::{Duration, Instant};
 
@@ -18,6 +18,7 @@ use crate::{Context, Wechat};
 /// The `last_error` of a held payment.
 pub(super) const REFUNDED: &str = "held because the order has a refund and may be fully refunded; check it on the merchant platform, then deliver it with --retry if the customer should still get the order, or else --discard it";
 const UNCONFIRMED: &str = "held because a refund of the order has an unknown outcome; check it on the merchant platform, then deliver it with --retry if the customer should still get the order, or else --discard it";
+const LOST: &str = "held because a restore to an earlier moment may have removed the order from the app; enter it again if so and deliver this notice with --retry, or refund it and --discard the notice";
 /// A younger notice of a recent order is delivered without asking WeChat Pay, so that ordinary payments cost no request.
 const FRESH_MS: i64 = 5000;
 /// The notice of an older order may have been delayed on its way.
@@ -45,8 +46,18 @@ impl Wechat {
             number: notice.out_trade_no.clone(),
             fen: notice.amount,
         };
+        let order: Option<Order> = self
+            .collection(&context(), ORDERS)
+            .get(&payment.id())
+            .await?;
+        if self
+            .hold_if_lost(&context(), notice, order.as_ref())
+            .await?
+        {
+            return Ok(true);
+        }
         // Only WeChat Pay knows of refunds on the merchant platform.
-        let lookup = match self.is_fresh(&context(), notice, &payment).await? {
+        let lookup = match self.is_fresh(notice, order.as_ref()) {
             true => Ok(None),
             false => Box::pin(self.query(&context(), &payment)).await,
         };
@@ -91,6 +102,30 @@ impl Wechat {
         Ok(must_wait)
     }
 
+    /// Holds the payment of an order that a restore has marked, once. Its function might find no order and still accept it.
+    async fn hold_if_lost(
+        &self,
+        context: &Context,
+        notice: &Notice,
+        order: Option<&Order>,
+    ) -> Result<bool> {
+        let was_held = notice.ignores_loss || notice.undone_finish.is_some();
+        if was_held || !order.is_some_and(|order| order.may_be_lost) {
+            return Ok(false);
+        }
+        tracing::warn!(
+            env = context.env,
+            notice = notice.id,
+            reason = LOST,
+            "holding a payment notice"
+        );
+        let filter = doc! { "_id": &notice.id, "ignores_loss": { "$ne": true } };
+        let update =
+            doc! { "$set": { "due_ms": ABANDONED_MS, "last_error": LOST, "ignores_loss": true } };
+        self.update_notice(context, filter, update).await?;
+        Ok(true)
+    }
+
     /// Postpones an undone refund while an earlier notice of its order is being delivered, which could mark the order as paid
     /// again. Returns whether it did.
     pub(super) async fn postpone_if_early(&self, env: &str, notice: &Notice) -> Result<bool> {
@@ -128,20 +163,10 @@ impl Wechat {
     }
 
     /// Whether the payment is too recent for anyone to have refunded it on the merchant platform.
-    async fn is_fresh(
-        &self,
-        context: &Context,
-        notice: &Notice,
-        payment: &OrderKey,
-    ) -> Result<bool> {
+    fn is_fresh(&self, notice: &Notice, order: Option<&Order>) -> bool {
         let now_ms = self.clock.now_unix_ms();
-        if now_ms - notice.received_at_ms >= FRESH_MS {
-            return Ok(false);
-        }
-        let order: Option<Order> = self.collection(context, ORDERS).get(&payment.id()).await?;
-        Ok(
-            order
-                .is_some_and(|order| now_ms - order.placed_at.timestamp_millis() < RECENT_ORDER_MS),
-        )
+        now_ms - notice.received_at_ms < FRESH_MS
+            && order
+                .is_some_and(|order| now_ms - order.placed_at.timestamp_millis() < RECENT_ORDER_MS)
     }
 }

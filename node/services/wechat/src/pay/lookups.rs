@@ -37,8 +37,10 @@ impl Wechat {
     ) -> Result<()> {
         let (id, now_ms) = (key.id(), self.clock.now_unix_ms());
         let placed_at = bson::DateTime::from_millis(now_ms);
-        let update =
-            doc! { "$set": { "appid": &key.appid, "function": &function, "placed_at": placed_at } };
+        let update = doc! {
+            "$set": { "appid": &key.appid, "function": &function, "placed_at": placed_at },
+            "$unset": { "may_be_lost": "" },
+        };
         // The first record tells `yunbase-faas` that the function is a callback, and expires with its last order.
         for id in [format!("callback/{function}"), id.clone()] {
             let order = Order {
@@ -48,6 +50,7 @@ impl Wechat {
                 placed_at,
                 reported: Vec::new(),
                 payer: None,
+                may_be_lost: false,
             };
             self.collection(context, ORDERS)
                 .upsert(&id, &order, update.clone())

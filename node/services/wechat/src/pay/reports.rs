@@ -166,6 +166,7 @@ impl Wechat {
             finished_at: None,
             last_error: if is_held { REFUNDED } else { "" }.to_owned(),
             ignores_refunds: is_held,
+            ignores_loss: false,
             postponed_at_ms: None,
             is_strict: false,
             answer: None,

@@ -77,6 +77,7 @@ impl Wechat {
             finished_at: None,
             last_error: String::new(),
             ignores_refunds: false,
+            ignores_loss: false,
             postponed_at_ms: None,
             is_strict: route.is_none_or(|route| route.is_strict),
             answer: None,

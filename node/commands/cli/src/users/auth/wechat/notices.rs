@@ -4,6 +4,7 @@ use bson::{Document, doc};
 use clap::Args;
 use serde_json::json;
 use yunbase_backup::Restore;
+use yunbase_base::policy::Compatibility;
 use yunbase_base::state::notices::ALL_UNDONE;
 use yunbase_client::proto::{
     DiscardPayNoticeRequest, ListPayNoticesRequest, PayNotice, RetryPayNoticeRequest,
@@ -14,15 +15,26 @@ use yunbase_proto::{
 
 use super::next_page;
 use crate::connection::Connection;
+use crate::declarations::compatibility;
 use crate::environment::Environment;
 use crate::exit::Exit;
 use crate::failure::CliError;
+use crate::management::Management;
 use crate::output::print_warning;
 use crate::users::{Shared, time};
 
 #[derive(Debug, Args)]
-#[group(multiple = false)]
 pub(in crate::users::auth) struct NoticesArgs {
+    #[command(flatten)]
+    mode: Mode,
+    /// Confirm a --retry after the restore of one collection, which repeats what the callbacks wrote to the others
+    #[arg(long)]
+    yes: bool,
+}
+
+#[derive(Debug, Args)]
+#[group(multiple = false)]
+struct Mode {
     /// Deliver this notice now, or with `undone` all whose delivery a restore has undone
     #[arg(long, value_name = "ID")]
     retry: Option<String>,
@@ -46,7 +58,7 @@ pub(in crate::users::auth) struct NoticesArgs {
 pub(super) async fn run(
     target: &Environment,
     shared: &Shared,
-    args: NoticesArgs,
+    NoticesArgs { mode: args, yes }: NoticesArgs,
 ) -> Result<(), CliError> {
     let (mut service, env) = (Connection::of(&target.cluster).await?, target.env.clone());
     let (verb, state, id) = match (
@@ -74,8 +86,14 @@ pub(super) async fn run(
         true => format!("{verb} all notices that a restore has undone"),
         false => format!("{verb} the notice {id}"),
     };
-    if is_all && args.retry.is_some() {
-        warn_of_later_orders(&list(&mut service, &env, &args).await?);
+    if args.retry.is_some() {
+        let mut held = list(&mut service, &env, &args).await?;
+        held.retain(|row| {
+            row.get_bool("abandoned").unwrap_or(false)
+                && (is_all || row.get_str("id").is_ok_and(|own| own == id))
+        });
+        warn_of_later_orders(&held);
+        check_repetitions(target, &held, yes || shared.dry_run).await?;
     }
     if shared.only_say(target, &action) {
         return Ok(());
@@ -110,11 +128,7 @@ pub(super) async fn run(
     shared.output.value(&json!({ "id": id }))
 }
 
-async fn list(
-    service: &mut Connection,
-    env: &str,
-    args: &NoticesArgs,
-) -> Result<Vec<Document>, CliError> {
+async fn list(service: &mut Connection, env: &str, args: &Mode) -> Result<Vec<Document>, CliError> {
     let mut rows = Vec::new();
     loop {
         let request = next_page(env, &rows);
@@ -139,13 +153,49 @@ async fn list(
     }
 }
 
+/// The order numbers of the notices that are held for `reason`.
+fn held_for<'a>(rows: &'a [Document], reason: &str) -> Vec<&'a str> {
+    rows.iter()
+        .filter(|row| {
+            row.get_str("last_error")
+                .is_ok_and(|error| error.contains(reason))
+        })
+        .filter_map(|row| row.get_str("out_trade_no").ok())
+        .collect()
+}
+
+/// Warns of the notices whose writes were undone only in part. From `compatibility` 0.6, their delivery needs a confirmation.
+async fn check_repetitions(
+    target: &Environment,
+    rows: &[Document],
+    is_confirmed: bool,
+) -> Result<(), CliError> {
+    let numbers = held_for(rows, Restore::PARTLY_UNDONE);
+    if numbers.is_empty() {
+        return Ok(());
+    }
+    print_warning(format_args!(
+        "{}; this concerns the orders {}",
+        Restore::PARTLY_UNDONE,
+        numbers.join(", ")
+    ));
+    if is_confirmed {
+        return Ok(());
+    }
+    let management = Management::of(&target.cluster).await?;
+    let policy = management.policy(&target.env).await?;
+    match compatibility(&policy).unwrap_or(Compatibility::NEWEST) >= Compatibility::V0_6 {
+        true => Err(CliError::new(
+            Exit::Unsafe,
+            "nothing was delivered; add --yes once each collection that the callbacks write is restored",
+        )),
+        false => Ok(()),
+    }
+}
+
 /// A function that finds no order usually accepts the notice all the same.
 fn warn_of_later_orders(rows: &[Document]) {
-    let numbers: Vec<&str> = rows
-        .iter()
-        .filter(|row| row.get_str("last_error").ok() == Some(Restore::LATER_ORDER))
-        .filter_map(|row| row.get_str("out_trade_no").ok())
-        .collect();
+    let numbers = held_for(rows, Restore::LATER_ORDER);
     if !numbers.is_empty() {
         print_warning(format_args!(
             "these paid orders were placed after the restored moment; if the app no longer has one, enter it again and --redeliver its notice, or refund it: {}",

@@ -1,0 +1,212 @@
+//! Compares the settings that an environment has with those that a restore gives it, and names each difference.
+//!
+//! The table of state selects the system collections: those that a restore replaces and that hold nothing about end users. A new
+//! row is therefore compared without a change here. A note has the names of settings, and never their values, which may be secret.
+
+use std::collections::BTreeMap;
+
+use bson::{Bson, Document, RawDocument, RawDocumentBuf};
+use futures::TryStreamExt as _;
+use yunbase_base::state::{self, State, User};
+use yunbase_docdb_core::definition;
+use yunbase_docdb_core::op::Op;
+use yunbase_proto::RestoreNote;
+
+use super::catalog::Tracked;
+use super::notes::{documents_of, full_note, text_of};
+use super::{Restore, is_system};
+use crate::error::Result;
+use crate::format::{Event, Kind};
+
+/// The node alone writes these: statistics, and a random secret.
+const NOT_SETTINGS: [&str; 2] = ["_sys.visit_days", "_sys.settings"];
+
+struct Setting<T> {
+    value: T,
+    /// Shown after its name, unless it is empty.
+    detail: String,
+}
+
+/// Settings by their sort, which is a plural noun, and their name.
+type Settings<T> = BTreeMap<(&'static str, String), Setting<T>>;
+
+fn is_compared(row: &State) -> bool {
+    !row.is_kept() && matches!(row.user, User::Unrelated) && !NOT_SETTINGS.contains(&row.name)
+}
+
+/// One note for each sort of setting and kind of difference, such as `indexes_removed`.
+fn compare<T: PartialEq>(present: &Settings<T>, restored: &Settings<T>) -> Vec<RestoreNote> {
+    let mut found = BTreeMap::<_, Vec<String>>::new();
+    let added = restored.keys().filter(|key| !present.contains_key(*key));
+    for key in present.keys().chain(added) {
+        let (change, detail) = match (present.get(key), restored.get(key)) {
+            (Some(now), Some(then)) if now.value == then.value => continue,
+            (Some(now), Some(then)) if now.detail != then.detail => {
+                ("changed", format!("{} → {}", now.detail, then.detail))
+            }
+            (Some(_), Some(then)) => ("changed", then.detail.clone()),
+            (Some(now), None) => ("removed", now.detail.clone()),
+            (None, then) => (
+                "added",
+                then.map(|one| one.detail.clone()).unwrap_or_default(),
+            ),
+        };
+        let (sort, name) = key;
+        found
+            .entry((*sort, change))
+            .or_default()
+            .push(match detail.is_empty() {
+                true => name.clone(),
+                false => format!("{name} ({detail})"),
+            });
+    }
+    let notes = found.into_iter().filter_map(|((sort, change), names)| {
+        let text = format!("these {} are {change}", sort.replace('_', " "));
+        full_note(&format!("{sort}_{change}"), &text, names)
+    });
+    notes.collect()
+}
+
+/// Adds the declared indexes and the schema of a collection. Automatic indexes change no answer, and are left out.
+fn add_definition(settings: &mut Settings<Op>, collection: &str, described: &[u8]) {
+    // The restore itself reports a definition that it cannot apply.
+    let described = RawDocument::from_bytes(described).ok();
+    let ops = described.and_then(|one| definition::operations(collection, one).ok());
+    for op in ops.into_iter().flatten() {
+        let (key, detail) = match &op {
+            Op::CreateIndexWith { index, options, .. } => {
+                let mut words: Vec<&str> = index.fields.iter().map(|one| &*one.path).collect();
+                words.extend(index.unique.then_some("UNIQUE"));
+                words.extend(options.expire_after_seconds.map(|_| "TTL"));
+                let name = format!("{collection}/{}", index.name);
+                (("indexes", name), words.join(" "))
+            }
+            Op::SetValidator { .. } => (("schemas", collection.to_owned()), String::new()),
+            _ => continue,
+        };
+        settings.insert(key, Setting { value: op, detail });
+    }
+}
+
+/// The differences in rules, indexes and schemas. The plan itself lists the collections of the app that only one side has.
+pub(super) fn of_definitions(
+    restored: &BTreeMap<String, Tracked>,
+    present: &BTreeMap<String, RawDocumentBuf>,
+    is_whole: bool,
+) -> Vec<RestoreNote> {
+    fn rules(definition: Option<&[u8]>) -> Option<&RawDocument> {
+        let definition = RawDocument::from_bytes(definition?).ok()?;
+        definition.get_document("access").ok()
+    }
+    let (mut before, mut after, mut other_rules) = (Settings::new(), Settings::new(), Vec::new());
+    let dropped = present
+        .keys()
+        .filter(|name| is_whole && !restored.contains_key(*name));
+    for name in restored.keys().chain(dropped) {
+        let now = present.get(name).map(|one| one.as_bytes());
+        let then = restored.get(name).map(|one| one.definition.as_slice());
+        if let (Some(now), Some(then), false) = (now, then, is_system(name)) {
+            add_definition(&mut before, name, now);
+            add_definition(&mut after, name, then);
+        } else if !is_system(name) {
+            continue;
+        }
+        if rules(now) != rules(then) {
+            other_rules.push(name.clone());
+        }
+    }
+    let text = "the earlier access rules return for";
+    let mut notes = Vec::from_iter(full_note("rules", text, other_rules));
+    notes.extend(compare(&before, &after));
+    notes
+}
+
+/// Adds the settings in one document of a system collection, without the fields that the node changes as it runs.
+fn add_record(settings: &mut Settings<Bson>, collection: &'static str, bytes: &[u8]) {
+    let Ok(record) = RawDocument::from_bytes(bytes).and_then(Document::try_from) else {
+        return;
+    };
+    let id = match record.get("_id") {
+        Some(Bson::String(id)) => id.clone(),
+        other => other.map(Bson::to_string).unwrap_or_default(),
+    };
+    let field = |name: &str| record.get(name).cloned().unwrap_or(Bson::Null);
+    let version = |name: &str| {
+        (
+            field(name),
+            format!("v{}", record.get_i64(name).unwrap_or(0)),
+        )
+    };
+    let (sort, (value, detail)) = match collection {
+        "_sys.functions" => {
+            for sort in ["variables", "secrets"] {
+                for (name, value) in record.get_document(sort).into_iter().flatten() {
+                    let (value, detail) = (value.clone(), String::new());
+                    settings.insert((sort, format!("{id}/{name}")), Setting { value, detail });
+                }
+            }
+            ("functions", version("version"))
+        }
+        "_sys.site" => ("sites", version("live")),
+        "_sys.function_timers" => ("timers", (field("timer"), String::new())),
+        "_sys.function_changes" => ("triggers", (field("trigger"), String::new())),
+        _ => {
+            let sort = collection.trim_start_matches("_sys.");
+            (sort, (Bson::Document(record), String::new()))
+        }
+    };
+    settings.insert((sort, id), Setting { value, detail });
+}
+
+/// What the backup's changes write to the compared collections, by collection and id; `None` for a removal.
+pub(super) struct Written(BTreeMap<&'static str, BTreeMap<String, Option<Vec<u8>>>>);
+
+impl Written {
+    pub(super) fn new() -> Self {
+        let rows = state::of_environments().filter(|row| is_compared(row));
+        Self(rows.map(|row| (row.name, BTreeMap::new())).collect())
+    }
+
+    pub(super) fn apply(&mut self, event: &Event) {
+        match (self.0.get_mut(event.collection.as_str()), &event.kind) {
+            (Some(records), Kind::Put(item)) => {
+                let id = text_of(&item.document, "_id");
+                records.extend(id.map(|id| (id, Some(item.document.to_vec()))));
+            }
+            (Some(records), Kind::Remove(id)) => {
+                records.extend(text_of(id, "").map(|id| (id, None)))
+            }
+            _ => {}
+        }
+    }
+}
+
+impl Restore {
+    /// The differences in functions, variables, triggers, the site and the like, for a whole environment that exists.
+    pub(super) async fn differences(&self) -> Result<Vec<RestoreNote>> {
+        let (mut before, mut after) = (Settings::new(), Settings::new());
+        for (name, written) in &self.written.0 {
+            let base = match documents_of(&self.chain, &self.base, name).await {
+                Ok(base) => base,
+                // The restore itself reports a damaged page.
+                Err(error) => {
+                    error.into_damage()?;
+                    continue;
+                }
+            };
+            let is_written =
+                |one: &[u8]| text_of(one, "_id").is_some_and(|id| written.contains_key(&id));
+            let unchanged = base.iter().filter(|one| !is_written(one));
+            for record in unchanged.chain(written.values().flatten()) {
+                add_record(&mut after, name, record);
+            }
+            let mut pages = self.cluster.documents(&self.plan.target, name);
+            while let Some(page) = pages.try_next().await? {
+                for one in page {
+                    add_record(&mut before, name, &one.document);
+                }
+            }
+        }
+        Ok(compare(&before, &after))
+    }
+}

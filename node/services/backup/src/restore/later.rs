@@ -1,0 +1,91 @@
+//! Names the orders, payments and refunds after the restored moment for which no accepted notice can be delivered again.
+//! `undone` names the others.
+
+use std::collections::{BTreeSet, HashSet};
+
+use bson::DateTime;
+use serde::Deserialize;
+use yunbase_base::state::notices::{NOTICES, is_financial};
+use yunbase_proto::RestoreNote;
+
+use super::Restore;
+use super::notes::full_note;
+use super::payments::{ORDERS, REFUNDS};
+use super::undone::{Notice, Order};
+use crate::error::Result;
+
+/// From this level, every node holds the notice of an order that a restore has marked.
+const FEATURE_LEVEL: u32 = 5;
+
+#[derive(Deserialize)]
+struct Refund {
+    out_refund_no: String,
+    out_trade_no: String,
+    transaction_id: String,
+    requested_at: DateTime,
+    fen: Option<i64>,
+}
+
+impl Refund {
+    /// Its number, with its order and its amount. A request may have named the order by either of its numbers.
+    fn describe(&self) -> String {
+        let order = match self.out_trade_no.is_empty() {
+            true => &self.transaction_id,
+            false => &self.out_trade_no,
+        };
+        let amount = self
+            .fen
+            .map(|fen| format!(": ¥{}.{:02}", fen / 100, fen % 100));
+        format!(
+            "{} ({order}{})",
+            self.out_refund_no,
+            amount.unwrap_or_default()
+        )
+    }
+}
+
+impl Restore {
+    pub(super) async fn later_payments(&self) -> Result<Vec<RestoreNote>> {
+        let (at_ms, target) = (self.plan.at_ms, &self.plan.target);
+        let (mut unaccepted, mut discarded) = (BTreeSet::new(), HashSet::new());
+        self.visit_kept(NOTICES, |one: Notice| {
+            if one.received_at_ms > at_ms
+                && one.acceptance().is_none()
+                && is_financial(&one.id, &one.out_trade_no)
+            {
+                discarded.extend(one.discarded.then(|| one.id.clone()));
+                unaccepted.insert(one.id);
+            }
+        })
+        .await?;
+        let mut open = BTreeSet::new();
+        self.visit_kept(ORDERS, |one: Order| {
+            let is_waiting = |id: &String| unaccepted.contains(id) && !discarded.contains(id);
+            if one.placed_at.timestamp_millis() > at_ms {
+                let id = one.payment_notice();
+                open.extend(id.filter(|id| one.reported.is_empty() || is_waiting(id)));
+            }
+        })
+        .await?;
+        unaccepted.retain(|id| !open.contains(id));
+        let mut refunds = BTreeSet::new();
+        self.visit_kept(REFUNDS, |one: Refund| {
+            if one.requested_at.timestamp_millis() > at_ms {
+                refunds.insert(one.describe());
+            }
+        })
+        .await?;
+
+        let text = "these open orders were placed after the moment, so the app may lose them; if one is paid, its notice is held until you enter the order again and --retry the notice, or refund it";
+        let mut notes = Vec::from_iter(full_note("open_orders", text, open));
+        if !notes.is_empty() && self.cluster.history(target, &[]).await?.level < FEATURE_LEVEL {
+            let text = "a node of an earlier release does not hold the notices of open orders; finish the upgrade first, or close those orders in";
+            notes.extend(full_note("unheld_orders", text, [target.clone()]));
+        }
+        let text = "these notices arrived after the moment, and were discarded or have not been accepted yet; repeat what you entered for them by hand";
+        notes.extend(full_note("unaccepted_notices", text, unaccepted));
+        let text = "these refunds were requested after the moment, so the app may forget them; enter them again, and until the app queries one, the same refund is refused under another number";
+        notes.extend(full_note("later_refunds", text, refunds));
+        Ok(notes)
+    }
+}
