@@ -78,6 +78,8 @@ const defaults: Answers = {
   'Policies/GetPolicy': () => policy('open'),
   'Policies/UpdatePolicy': ({ preset }) => policy(preset || 'open'),
   'Workers/ListSharing': ({ name = '' }) => ({ functions: [{ name, shared: true, reason: '', detail: '', closedAs: '' }] }),
+  'DeadLetters/ListDeadLetters': () => ({ letters: [], next: '', total: 0 }),
+  'FunctionRollbacks/PlanFunctionRollback': ({ number = 0 }) => ({ live: 0, number, changes: [], omittedFiles: 0, keptVariables: [], variablesUnknown: false }),
   'Forms/ListForms': () => ({ forms: [] }),
   'UserAddresses/ListUserAddresses': ({ user = '' }) => ({ uid: user, addresses: [] }),
   'UserAddresses/ListUserContacts': () => ({ contacts: [] }),

@@ -1,5 +1,7 @@
 //! Connects alerts to the node, and probes its disks, its certificate, its load, the backups and the payments.
 
+mod background;
+
 use std::future::ready;
 use std::sync::Arc;
 use std::time::Duration;
@@ -79,6 +81,7 @@ fn voters(map: &ClusterMap, router: &Router) -> Voters {
 pub(super) fn start(node: &Replication, services: &Services) {
     let alerts = &services.alerts;
     alerts.start();
+    background::start(node, services);
 
     let (own, chunks) = (Arc::new(node.clone()), services.chunk_status.clone());
     let kinds = &[Kind::DiskLow, Kind::DiskFailed];

@@ -205,6 +205,7 @@ fn routes(
         node.config.disk_reserve_bytes,
     );
     let alerts = yunbase_alerts::grpc_routes(services.alerts.clone(), authenticator.clone());
+    let functions = yunbase_faas::grpc_routes(&services.functions, authenticator.clone());
     let senders = yunbase_senders::grpc_routes(services.senders.clone(), authenticator.clone());
     let publishable =
         yunbase_auth::publishable::grpc_routes(services.auth.clone(), authenticator.clone());
@@ -259,6 +260,7 @@ fn routes(
                 .grpc
                 .merge(sites.grpc)
                 .merge(alerts)
+                .merge(functions)
                 .merge(upstreams)
                 .merge(senders)
                 .merge(publishable)

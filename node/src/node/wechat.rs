@@ -10,7 +10,7 @@ use yunbase_auth::grpc::Authenticator;
 use yunbase_base::call::KeyDirectory;
 use yunbase_base::clock::SystemClock;
 use yunbase_base::secret_box::SecretBox;
-use yunbase_faas::NodeFunctions;
+use yunbase_faas::{NodeFunctions, Triggers};
 use yunbase_jobs::every;
 use yunbase_proto::PayStatus;
 use yunbase_wechat::{Dependencies, Wechat, deliver_notices, grpc_routes, notice_routes};
@@ -40,9 +40,12 @@ pub(super) fn new(
         clock: Arc::new(SystemClock),
         public_url: config.public_url.clone().or(own_url),
     })?;
-    Ok(Arc::new(
-        wechat.with_recorder(node.router.recorder().clone()),
-    ))
+    let wechat = Arc::new(wechat.with_recorder(node.router.recorder().clone()));
+    let payments = wechat.clone();
+    Triggers::of(functions).wait_for(Box::new(move |env, horizon| {
+        yunbase_wechat::await_backlog(payments.clone(), env, horizon)
+    }));
+    Ok(wechat)
 }
 
 /// Starts the job that reads the status of payments for the metrics. An environment that cannot be read keeps its last one.

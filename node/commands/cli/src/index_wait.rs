@@ -9,6 +9,7 @@ use bson::Document;
 use indicatif::{ProgressBar, ProgressStyle};
 use yunbase_client::Collection;
 
+use crate::duplicates::UniqueKey;
 use crate::exit::Exit;
 use crate::failure::CliError;
 use crate::say;
@@ -46,7 +47,7 @@ async fn wait(collection: &Collection<Document>, name: &str) -> Result<(), CliEr
         match index.get_str("state") {
             Ok("ready") => return Ok(()),
             Ok("building") => {}
-            Ok("failed") => return Err(failed(name, index)),
+            Ok("failed") => return Err(Box::pin(failed(collection, name, index)).await),
             other => {
                 return Err(CliError::failed(format!(
                     "index {name} has state {other:?}, which this version does not recognize"
@@ -59,9 +60,15 @@ async fn wait(collection: &Collection<Document>, name: &str) -> Result<(), CliEr
 }
 
 /// A failed build stays until it is dropped. Its reason begins with a code, as every refusal does.
-fn failed(name: &str, index: &Document) -> CliError {
+async fn failed(collection: &Collection<Document>, name: &str, index: &Document) -> CliError {
     let reason = index.get_str("error").unwrap_or("no reason given");
     let code = reason.split(':').next().unwrap_or_default();
+    let mut reason = reason.to_owned();
+    if let Some(key) = UniqueKey::of(index)
+        && let Some(duplicate) = key.duplicate(collection).await
+    {
+        reason = format!("{reason}; {duplicate}");
+    }
     let message = say!(
         "index {name} could not be built: {reason}; drop it with `db index drop`",
         "索引 {name} 构建失败：{reason}；请用 `db index drop` 删除它"

@@ -90,6 +90,9 @@ fn needed(words: &[&str], matches: &ArgMatches) -> Option<Action> {
         }
         ["user", "address"] => return has_any(&["set", "remove"]).then_some(Action::UserChange),
         ["cluster", "balance"] => return has_any(&["mode"]).then_some(Action::ClusterChange),
+        ["fn", "dead-letters"] => {
+            return has_any(&["retry", "discard"]).then_some(Action::DataWrite);
+        }
         ["fn", "config"] => {
             return has_any(&["set", "secret", "unset"]).then_some(Action::FunctionChange);
         }

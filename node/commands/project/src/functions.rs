@@ -26,6 +26,7 @@ use clap::{Args, Subcommand};
 use yunbase_client::functions::Functions;
 
 use crate::deploy::{HowArgs, Project, roll_out};
+use yunbase_cli::dead_letters::DeadLetterArgs;
 use yunbase_cli::environment::{Environment, EnvironmentArgs};
 use yunbase_cli::exit::Exit;
 use yunbase_cli::failure::{CliError, conclude};
@@ -42,7 +43,8 @@ Examples:
   yunbase fn deploy hello-main.zip --name hello
   yunbase fn invoke hello --data '{\"name\": \"Ann\"}'
   yunbase fn logs hello -f --errors
-  yunbase fn rollback hello";
+  yunbase fn rollback hello
+  yunbase fn dead-letters hello --retry all";
 
 /// Manage the cloud functions of an environment.
 #[derive(Debug, Args)]
@@ -80,8 +82,10 @@ enum Verb {
         /// Function name
         name: String,
     },
-    /// Roll back to an earlier version
+    /// Roll back to an earlier version, with its settings and triggers
     Rollback(manage::RollbackArgs),
+    /// List, retry or discard the changes that database triggers have failed to handle
+    DeadLetters(DeadLetterArgs),
     /// Delete a function with its versions, triggers, variables and secrets
     Delete(manage::DeleteArgs),
     /// Show or set the variables and secrets of a function without changing its code
@@ -131,7 +135,12 @@ impl FunctionCommand {
         let output = self.shared.output;
         if matches!(
             self.verb,
-            Verb::New(_) | Verb::Setup(_) | Verb::Deploy(_) | Verb::Invoke(_)
+            Verb::New(_)
+                | Verb::Setup(_)
+                | Verb::Deploy(_)
+                | Verb::Invoke(_)
+                | Verb::Rollback(_)
+                | Verb::DeadLetters(_)
         ) {
             Language::select(output.output);
         }
@@ -152,7 +161,10 @@ impl FunctionCommand {
             Verb::Invoke(args) => args.run(&Session::of(target)?, *output).await?,
             Verb::Logs(args) => return args.run(&Session::of(target)?, *output).await,
             Verb::Versions { name } => look::versions(&Session::of(target)?, &name).await?,
-            Verb::Rollback(args) => args.run(&Session::of(target)?).await?,
+            Verb::Rollback(args) => args.run(&Session::of(target)?, *output).await?,
+            Verb::DeadLetters(args) => {
+                return args.run(&target.resolve()?, *output).await.map(|()| None);
+            }
             Verb::Delete(args) => args.run(&Session::of(target)?).await?,
             Verb::Config(args) => args.run(&Session::of(target)?).await?,
             Verb::Setup(args) => args.run(target.dev_folder()).await?,

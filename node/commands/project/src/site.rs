@@ -10,8 +10,10 @@ use yunbase_client::sites::{SiteInfo, SiteVersion};
 use yunbase_cli::environment::{Environment, EnvironmentArgs};
 use yunbase_cli::exit::Exit;
 use yunbase_cli::failure::{CliError, conclude};
+use yunbase_cli::language::Language;
 use yunbase_cli::moment;
 use yunbase_cli::output::{ChangeArgs, OutputArgs, Printed, would};
+use yunbase_cli::rollback::{Plan, report};
 
 /// Publish the static site of an environment.
 #[derive(Debug, Args)]
@@ -32,7 +34,7 @@ enum Verb {
     Versions,
     /// Make another kept version live
     Rollback {
-        /// Version to restore [default: the one before the live version]
+        /// Version to restore [default: the one that the live version replaced]
         #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
         to: Option<u64>,
         #[command(flatten)]
@@ -59,7 +61,7 @@ impl SiteCommand {
         let printed = match self.verb {
             Verb::Deploy(args) => args.run(&target).await?,
             Verb::Versions => versions(&target).await?,
-            Verb::Rollback { to, change } => rollback(&target, to, change).await?,
+            Verb::Rollback { to, change } => rollback(&target, to, change, self.output).await?,
             Verb::Delete { yes, change } => delete(&target, yes, change).await?,
         };
         self.output.printed(printed)
@@ -86,14 +88,36 @@ async fn rollback(
     target: &Environment,
     to: Option<u64>,
     change: ChangeArgs,
+    output: OutputArgs,
 ) -> Result<Printed, CliError> {
-    let sites = target.connect().await?.sites();
-    if !change.dry_run {
-        let site = sites.rollback(to).await?;
-        let result = json!({ "url": url_of(&site), "version": site.live });
-        return Ok(Printed::Value(result));
+    Language::select(output.output);
+    let plan = Plan::of(target, None, to).await;
+    if change.dry_run {
+        let plan = plan?;
+        let (live, number) = match &plan {
+            Some(plan) => plan.versions(),
+            None => versions_on_older_node(target, to).await?,
+        };
+        let what = format!("make version {number} live instead of version {live}");
+        return Ok(report(Ok(plan), would(what), output));
     }
-    let SiteInfo { live, versions, .. } = sites.describe().await?;
+    let planned = plan.iter().flatten().next().map(|plan| plan.versions().1);
+    let site = target
+        .connect()
+        .await?
+        .sites()
+        .rollback(planned.or(to))
+        .await?;
+    let result = json!({ "url": url_of(&site), "version": site.live });
+    Ok(report(plan, Printed::Value(result), output))
+}
+
+/// The live version, and the one that a node of release 0.5.0 or earlier would return to.
+async fn versions_on_older_node(
+    target: &Environment,
+    to: Option<u64>,
+) -> Result<(u64, u64), CliError> {
+    let SiteInfo { live, versions, .. } = target.connect().await?.sites().describe().await?;
     if live == 0 {
         return Err(no_site(target));
     }
@@ -101,9 +125,7 @@ async fn rollback(
     let found = numbers.find(|&number| to.map_or(number < live, |to| number == to));
     let message = "the site has no such version; see `yunbase site versions`";
     let number = found.ok_or_else(|| CliError::new(Exit::NotFound, message))?;
-    Ok(would(format!(
-        "make version {number} live instead of version {live}"
-    )))
+    Ok((live, number))
 }
 
 async fn delete(target: &Environment, yes: bool, change: ChangeArgs) -> Result<Printed, CliError> {

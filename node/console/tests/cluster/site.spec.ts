@@ -56,6 +56,10 @@ test('a site is deployed, opened, rolled back and deleted', async ({ page, conte
   const served = async () => (await site.reload())?.text();
 
   await page.getByRole('button', { name: 'Roll back' }).click();
+  const plan = page.getByRole('dialog', { name: 'Make version 1 live?' });
+  await expect(plan.getByRole('row', { name: /index\.html/ })).toBeVisible();
+  await expectAccessible(page);
+  await plan.getByRole('button', { name: 'Make live' }).click();
   await expect(versions).toHaveText([/Make live/, /Live/]);
   expect(await served()).toBe('<p>first</p>');
   await page.getByRole('button', { name: 'Undo' }).click();

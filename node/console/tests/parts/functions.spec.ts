@@ -118,3 +118,47 @@ test('the settings say why a function does not share a worker, and why it is clo
   await expect(page.getByText(`This node keeps it alone because ${detail}.`)).toBeVisible();
   await expect(page.getByText('its code does not tell them from the events of users')).toBeVisible();
 });
+
+test('dead letters are retried in order and discarded', async ({ page }) => {
+  const common = { function: 'pay-order', trigger: 't', collection: 'orders', operation: 'update', event: '{}', error: 'it threw' };
+  const letter = (id: string, documentId: string) => ({ ...common, id, documentId, attempts: 2, createdAtMs: 1, retryable: true });
+  let letters = [letter('a1', '"a"'), letter('b1', '"b"'), letter('a2', '"a"')];
+  const retried: string[] = [];
+  await fake(page, {
+    ...answers,
+    'DeadLetters/ListDeadLetters': () => ({ letters, next: '', total: letters.length }),
+    'DeadLetters/RetryDeadLetter': ({ id = '' }) => {
+      retried.push(id);
+      if (id === 'a1') return { found: true, error: 'it threw' };
+      letters = letters.filter((one) => one.id !== id);
+      return { found: true, error: '' };
+    },
+    'DeadLetters/DiscardDeadLetters': ({ ids = [] }) => {
+      letters = letters.filter(({ id }) => !ids.includes(id));
+      return { discarded: ids.length };
+    },
+  });
+  await asOperator(page);
+  await page.goto('demo/functions');
+  await expect(page.getByText('have left 3 changes unhandled')).toBeVisible();
+  await page.getByRole('button', { name: 'Show dead letters' }).click();
+  await expect(page.getByRole('row', { name: /update orders "b"/ })).toBeVisible();
+  await expectAccessible(page);
+  await page.getByRole('button', { name: 'Retry these' }).click();
+  await expect(page.getByText('2 dead letters remain')).toBeVisible();
+  expect(retried).toEqual(['a1', 'b1']);
+  await page.getByRole('button', { name: 'Discard these' }).click();
+  const question = page.getByRole('alertdialog');
+  await question.getByRole('textbox').fill('demo');
+  await question.getByRole('button', { name: 'Discard' }).click();
+  await expect(page.getByText('No dead letters')).toBeVisible();
+});
+
+test('a rollback names the variables that stay', async ({ page }) => {
+  const keptVariables = [{ kind: 'variable', name: 'DISCOUNT', live: '0.09', target: '0.9' }];
+  const plan = { live: 7, number: 6, changes: [], omittedFiles: 0, keptVariables, variablesUnknown: false };
+  await fake(page, { ...answers, 'FunctionRollbacks/PlanFunctionRollback': () => plan });
+  await asOperator(page);
+  await page.goto('demo/functions/pay-order/versions?from=7&to=6');
+  await expect(page.getByText('DISCOUNT is "0.09", and was "0.9"')).toBeVisible();
+});

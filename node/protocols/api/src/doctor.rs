@@ -2,6 +2,7 @@
 //!
 //! Each node checks its own configuration when it starts (`NodeReport`). The submodules and the backups check the rest.
 
+mod background;
 mod cluster;
 mod disks;
 pub mod echo;
@@ -144,6 +145,7 @@ impl DoctorService {
                     issues.extend(environment::of_erasures(&self.environments, env).await?);
                 }
                 issues.extend(functions::check(self, env, &policy).await);
+                issues.extend(background::check(self, env).await?);
                 findings.extend(issues.into_iter().map(|issue| finding(issue, 0, env)));
             }
         }

@@ -7,6 +7,7 @@ pub mod aliases;
 pub mod certificates;
 pub mod data_service;
 pub mod doctor;
+pub mod failed_indexes;
 pub mod file_links;
 pub mod forms;
 pub mod insight;

@@ -48,6 +48,10 @@ pub enum Kind {
     LookupsFailing,
     /// The value is the percentage of failed calls, and the detail is the last error code.
     FunctionFailing,
+    /// The value is the number of dead letters.
+    DeadLetters,
+    /// The subject is the collection, and the detail lists its failed indexes.
+    IndexFailed,
     /// The value is the time of the next run, and the detail is the name of the timer.
     TimerAhead,
     /// The node refuses requests for lack of capacity.

@@ -152,6 +152,18 @@ fn english(condition: &Condition, time: &str) -> (String, String) {
                 "{value}% of its recent calls failed, the last with {detail}. Run `yunbase fn logs {subject} --errors --env {env}`."
             ),
         ),
+        Kind::DeadLetters => (
+            format!("Database triggers of environment {env} have left changes unhandled"),
+            format!(
+                "Dead letters: {value}. Run `yunbase fn dead-letters --env {env}`, repair the function, and retry or discard them."
+            ),
+        ),
+        Kind::IndexFailed => (
+            format!("An index of collection {subject} of environment {env} could not be built"),
+            format!(
+                "Failed indexes: {detail}. They serve no query and reject no duplicate. Run `yunbase doctor` for the reason."
+            ),
+        ),
         Kind::NodeOverloaded => (
             format!("Node {node} is overloaded"),
             "It refuses some users so that it can serve the others in time. Run `yunbase doctor`."
@@ -282,6 +294,18 @@ fn chinese(condition: &Condition, time: &str) -> (String, String) {
             format!("环境 {env} 的云函数 {subject} 持续失败"),
             format!(
                 "近期 {value}% 的调用失败，最近的错误是 {detail}。请运行 `yunbase fn logs {subject} --errors --env {env}`。"
+            ),
+        ),
+        Kind::DeadLetters => (
+            format!("环境 {env} 的数据库触发器有变更未能处理"),
+            format!(
+                "共 {value} 条死信。请运行 `yunbase fn dead-letters --env {env}` 查看，修复云函数后重试或丢弃。"
+            ),
+        ),
+        Kind::IndexFailed => (
+            format!("环境 {env} 的集合 {subject} 有索引构建失败"),
+            format!(
+                "失败的索引：{detail}。它们不能加速查询，也不会拒绝重复值。请运行 `yunbase doctor` 查看原因。"
             ),
         ),
         Kind::NodeOverloaded => (

@@ -6,7 +6,7 @@
 
 use std::collections::HashMap;
 use std::hash::Hash;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use tokio::task::{AbortHandle, JoinSet};
@@ -15,6 +15,8 @@ use yunbase_base::functions::call::CallFunctions;
 use yunbase_base::functions::limits::{RETRY_PAUSE_MAX, RETRY_PAUSE_MIN};
 use yunbase_base::leadership::Lead;
 use yunbase_base::system_store::{Scope, SystemStore};
+
+use crate::catch_up::{PaymentBacklog, Progress};
 
 /// The dependencies of background tasks.
 pub(crate) struct Background {
@@ -26,6 +28,10 @@ pub(crate) struct Background {
     pub(crate) lead: Arc<dyn Lead>,
     /// The clock that determines which times are due.
     pub(crate) clock: Arc<dyn Clock>,
+    /// What triggers wait for after an interruption.
+    pub(crate) payments: OnceLock<PaymentBacklog>,
+    /// What timers then wait for.
+    pub(crate) progress: Progress,
 }
 
 impl Background {

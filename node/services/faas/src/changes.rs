@@ -11,6 +11,7 @@
 //!   change is delivered. An attempt does not count if the function could not be run because no leader or worker was
 //!   available.
 //! * The log retains one day or 256 MiB. If a trigger falls further behind, a dead letter records the loss.
+//! * After a pause or an outage, triggers first wait for the payments that are due; see `catch_up`.
 //! * Dropping a collection produces no document changes, and a renamed collection is a different collection.
 //! * **A function that writes to the collection that triggers it triggers itself again.** Nothing stops this loop; a
 //!   trigger is limited to a sustained 200 changes per second so that it cannot also occupy all workers. Give the trigger
@@ -52,6 +53,8 @@ use yunbase_base::system_store::unexpected;
 use yunbase_docdb_core::Position;
 use yunbase_docdb_core::op::{Op, OpReply};
 
+pub(crate) use self::delivery::attempt;
+pub(crate) use self::environment::stored_triggers;
 use self::log::SharedLog;
 use self::matching::{KINDS, Matcher};
 pub use self::unhandled::RestoredTrigger;

@@ -7,6 +7,7 @@
 mod code;
 mod overlap;
 mod ready;
+mod rollback;
 mod source;
 mod warm_up;
 
@@ -41,6 +42,7 @@ use crate::{changes, timers};
 pub(crate) use code::{Code, Package};
 use overlap::overlapped;
 use ready::Requirement;
+use rollback::{LAST_VARIABLES, NewVersion};
 pub(crate) use source::SourceDeployment;
 pub(crate) use warm_up::WarmUp;
 use yunbase_base::error_code::ErrorCode;
@@ -156,11 +158,17 @@ impl Deployer {
             let live = self
                 .version(scope, deployment, package, &before, by, &mut commit)
                 .await?;
-            commit.put(VERSIONS, &live.version.id, &live.version)?;
+            let replaced = before
+                .function
+                .as_ref()
+                .map_or(0, |kept| kept.record.version);
+            let record = &live.version;
+            commit.put(VERSIONS, &record.id, &NewVersion { record, replaced })?;
             commit.expect_none(VERSIONS, &live.version.id);
             self.put_live(scope, &live, &before, &position, &mut commit)
                 .await?;
-            self.prune_versions(scope, &live, &mut commit).await?;
+            self.prune_versions(scope, &live, replaced, &mut commit)
+                .await?;
             lives.push(live);
         }
         if added > 0 {
@@ -180,56 +188,6 @@ impl Deployer {
             }
         }
         Ok((lives, warnings))
-    }
-
-    /// Makes another version of a function live: `number`, or the one before.
-    pub(crate) async fn rollback(
-        &self,
-        scope: &Scope,
-        name: &str,
-        number: i64,
-    ) -> Result<Live, Failure> {
-        let before = self.before(scope, name).await?;
-        let kept = before.function.as_ref().ok_or_else(|| no_function(name))?;
-        let number = match number {
-            0 => {
-                let versions = self.versions(scope, name).await?;
-                let earlier = versions.iter().map(|version| version.number);
-                let earlier = earlier.filter(|number| *number < kept.record.version).max();
-                earlier.ok_or_else(|| refused(format!("`{name}` has no earlier version")))?
-            }
-            number => number,
-        };
-        let id = version_id(name, number);
-        let version = self
-            .0
-            .store
-            .get::<VersionRecord>(scope, VERSIONS, &id)
-            .await?;
-        let version =
-            version.ok_or_else(|| refused(format!("`{name}` has no version {number}")))?;
-        let function = FunctionRecord {
-            version: number,
-            ..self.changed(&kept.record)
-        };
-        let live = Live {
-            function,
-            version: version.record.clone(),
-        };
-        let mut commit = Changes::default();
-        // Guards against concurrent pruning.
-        commit.expect_id(VERSIONS, &id, &version);
-        let position = (self.0.position)(scope.env.clone()).await?;
-        self.put_live(scope, &live, &before, &position, &mut commit)
-            .await?;
-        self.activate(
-            scope,
-            std::slice::from_ref(&live),
-            Some(commit),
-            Requirement::NotRefused,
-        )
-        .await?;
-        Ok(live)
     }
 
     /// Sets and removes variables and secrets.
@@ -342,8 +300,9 @@ impl Deployer {
         name: &str,
     ) -> Result<Vec<VersionRecord>, Failure> {
         let of_function = doc! { "function": name };
-        let mut versions: Vec<VersionRecord> =
-            self.all(scope, VERSIONS, of_function, &["content"]).await?;
+        let mut versions: Vec<VersionRecord> = self
+            .all(scope, VERSIONS, of_function, &["content", LAST_VARIABLES])
+            .await?;
         versions.sort_by_key(|version| std::cmp::Reverse(version.number));
         Ok(versions)
     }
@@ -536,7 +495,10 @@ impl Deployer {
     ) -> Result<(), Failure> {
         let name = &live.function.name;
         match &before.function {
-            Some(kept) => commit.expect_id(FUNCTIONS, name, kept),
+            Some(kept) => {
+                commit.expect_id(FUNCTIONS, name, kept);
+                self.retire(scope, &kept.record, commit).await?;
+            }
             None => commit.expect_none(FUNCTIONS, name),
         }
         commit.put(FUNCTIONS, name, &live.function)?;
@@ -592,15 +554,17 @@ impl Deployer {
         Ok(())
     }
 
-    /// Adds the removal of excess versions to `commit`.
+    /// Adds the removal of excess versions to `commit`. Version `replaced` stays, so that the deploy can be rolled back.
     async fn prune_versions(
         &self,
         scope: &Scope,
         live: &Live,
+        replaced: i64,
         commit: &mut Changes,
     ) -> Result<(), Failure> {
         let versions = self.versions(scope, &live.function.name).await?;
-        let old = versions.iter().skip(VERSIONS_MAX.saturating_sub(1));
+        let others = versions.iter().filter(|version| version.number != replaced);
+        let old = others.skip(VERSIONS_MAX - 2);
         old.for_each(|version| commit.remove(VERSIONS, &version.id));
         Ok(())
     }

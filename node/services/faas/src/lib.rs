@@ -14,18 +14,20 @@
 mod access;
 mod background;
 mod calls;
+mod catch_up;
 mod changes;
 mod clock_steps;
 mod cluster_clock;
 mod config;
+mod dead_letters;
 mod deploy;
 mod deployed;
 mod engine;
 mod fences;
 mod first_attempts;
 mod handlers;
-mod hosts;
 mod held;
+mod hosts;
 mod identity;
 mod in_use;
 mod legacy;
@@ -52,8 +54,10 @@ pub mod testing;
 mod timers;
 #[cfg(test)]
 mod trigger_fixture;
+mod triggers;
 
 pub use access::Exposure;
+pub use catch_up::PaymentBacklog;
 #[doc(hidden)]
 pub use changes::RestoredTrigger;
 pub use changes::position as change_log_position;
@@ -64,11 +68,12 @@ pub use handlers::Handler;
 #[doc(hidden)]
 pub use held::Held;
 pub use peer_client::PeerFunctions;
-pub use service::FunctionService;
+pub use service::{FunctionService, grpc_routes};
 #[doc(hidden)]
 pub use sharing::Alone;
 pub use start::{FunctionDependencies, NodeFunctions};
 pub use timers::TimerAhead;
+pub use triggers::Triggers;
 #[doc(hidden)]
 pub use yunbase_functions::host::CHECK_PREFIX as HOST_CHECK_PREFIX;
 #[doc(hidden)]

@@ -126,7 +126,7 @@ impl VersionConfig {
     }
 }
 
-/// A version. It is never changed.
+/// A version. These fields never change.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct VersionRecord {
     /// `{function}/{number}`.

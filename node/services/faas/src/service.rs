@@ -5,6 +5,7 @@
 //! `wire` converts to and from protocol messages.
 
 mod platform;
+mod routes;
 mod wire;
 
 use std::collections::BTreeMap;
@@ -34,6 +35,7 @@ use crate::logs::{LogCursor, LogQuery};
 use crate::record::LogRecord;
 use crate::timers::{self, TimerAhead};
 use platform::LocalPlatform;
+pub use routes::grpc_routes;
 use wire::{show_timers_ahead, shown_call, shown_version, status_of};
 
 /// Largest message: an event, a result or a zipped function, plus overhead.

@@ -33,6 +33,7 @@ use yunbase_proxy::HttpFunctions;
 use crate::access::{DeployedFunctions, Exposure, Receivers};
 use crate::background::Background;
 use crate::calls::{self, Calls};
+use crate::catch_up::Progress;
 use crate::clock_steps::{ClockSteps, Earliest, Latest};
 use crate::cluster_clock::ClusterClock;
 use crate::deploy::{self, Deployer, Live, WarmUp};
@@ -87,13 +88,13 @@ pub struct FunctionDependencies {
 #[derive(Clone)]
 pub struct NodeFunctions {
     calls: Calls,
-    deployer: Deployer,
+    pub(crate) deployer: Deployer,
     engine: Engine,
     packages: Packages,
     log: CallLog,
     keys: FunctionKeys,
     paths: Paths,
-    background: Arc<Background>,
+    pub(crate) background: Arc<Background>,
     cluster_clock: Arc<ClusterClock>,
     warm_up: Arc<WarmUp>,
 }
@@ -220,6 +221,8 @@ impl NodeFunctions {
             functions: Arc::new(calls.clone()),
             lead,
             clock: cluster_clock.clone(),
+            payments: OnceLock::new(),
+            progress: Progress::default(),
         });
         let position = Arc::new(move |env: String| -> BoxFuture<'static, _> {
             let execute = execute.clone();

@@ -25,6 +25,7 @@ use yunbase_docdb_core::Position;
 use yunbase_docdb_core::change_log::{Changes, ChangesError};
 
 use crate::background::Background;
+use crate::catch_up::{PaymentBacklog, Progress};
 
 /// What time it is when a test begins: 2026-01-01T00:00:00Z.
 pub(super) const START_MS: i64 = 1_767_225_600_000;
@@ -188,6 +189,8 @@ impl Node {
             functions: functions.clone(),
             lead: belief.clone(),
             clock: bed.clone(),
+            payments: std::sync::OnceLock::new(),
+            progress: Progress::default(),
         });
         let mut node = Self {
             belief,
@@ -202,6 +205,14 @@ impl Node {
 
     pub(super) fn lead(&self, leads: bool) {
         self.belief.leads.store(leads, Ordering::Relaxed);
+    }
+
+    pub(super) fn background(&self) -> Arc<Background> {
+        self.background.clone()
+    }
+
+    pub(super) fn wait_for(&self, payments: PaymentBacklog) {
+        self.background.payments.get_or_init(|| payments);
     }
 
     /// Simulates a crash and a restart.

@@ -34,6 +34,9 @@ pub(crate) struct Version {
     pub(crate) not_found: Option<String>,
     pub(crate) created_at_ms: i64,
     pub(crate) created_by: String,
+    /// The version that was live when this one was deployed. Releases up to 0.5.0 do not record it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) replaced: Option<i64>,
 }
 
 /// Every chunk of a version, including those of its index.

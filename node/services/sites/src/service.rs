@@ -1,4 +1,4 @@
-//! The `Sites` gRPC service: role checks, audit entries, and conversion to protocol messages.
+//! The gRPC services `Sites` and `SiteRollbacks`: role checks, audit entries, and conversion to protocol messages.
 
 use std::sync::Arc;
 
@@ -13,6 +13,8 @@ use yunbase_base::error_code::ErrorCode;
 use yunbase_base::roles::Action;
 use yunbase_files::StorageResult;
 use yunbase_net::head;
+use yunbase_proto::site_rollbacks_server::{SiteRollbacks, SiteRollbacksServer};
+use yunbase_proto::{PlanSiteRollbackRequest, RollbackPlan};
 use yunbase_protocol::proto::{self, sites_server};
 use yunbase_protocol::status::failed;
 
@@ -42,8 +44,10 @@ impl SiteService {
 
     /// The routes of the service.
     pub fn into_routes(self) -> Router {
-        let server = sites_server::SitesServer::new(self);
+        let service = Arc::new(self);
+        let server = sites_server::SitesServer::from_arc(service.clone());
         Routes::new(server.max_decoding_message_size(MESSAGE_BYTES_MAX))
+            .add_service(SiteRollbacksServer::from_arc(service))
             .into_axum_router()
             .layer(map_request(note_origin))
     }
@@ -157,6 +161,21 @@ impl sites_server::Sites for SiteService {
         let act = Act::new("site.delete", "site");
         let existed = call.finish(act, outcome.map_err(Failure::from)).await?;
         Ok(Response::new(proto::DeleteSiteResponse { existed }))
+    }
+}
+
+#[tonic::async_trait]
+impl SiteRollbacks for SiteService {
+    async fn plan_site_rollback(
+        &self,
+        request: Request<PlanSiteRollbackRequest>,
+    ) -> Result<Response<RollbackPlan>, Status> {
+        let PlanSiteRollbackRequest { env, number } = request.get_ref();
+        let method = "SiteRollbacks/PlanSiteRollback";
+        let begun = (self.authenticator).begin(&request, method, Action::SchemaView, env);
+        let (call, to) = (begun.await?, (*number != 0).then_some(*number));
+        let plan = self.sites.plan_rollback(&call.scope, to).await;
+        call.reply(plan.map_err(Failure::from))
     }
 }
 

@@ -1,6 +1,7 @@
 //! Reads the sites of all environments, and switches between their versions.
 
 mod deploy;
+mod rollback;
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -110,35 +111,6 @@ impl Sites {
             blocking(move || Index::decode(&parts.concat()).map(Arc::new)).await
         };
         cached.index.get_or_try_init(load).await.cloned()
-    }
-
-    /// Makes version `to` live, or else the newest version that is older than the live one.
-    pub(crate) async fn rollback(&self, scope: &Scope, to: Option<u64>) -> StorageResult<Site> {
-        for _ in 0..ATTEMPTS_MAX {
-            let kept = self.site(scope).await?.ok_or_else(|| {
-                let env = &scope.env;
-                not_found(format!(
-                    "environment `{env}` has no site; publish one with `yunbase site deploy`"
-                ))
-            })?;
-            let live = kept.record.live;
-            let mut numbers = kept.record.versions.iter().map(|version| version.number);
-            let found = numbers.find(|&number| to.map_or(number < live, |to| number as u64 == to));
-            let number = found.ok_or_else(|| {
-                let which = to.map_or(format!("before version {live}"), |to| to.to_string());
-                not_found(format!(
-                    "the site has no version {which}; see `yunbase site versions`"
-                ))
-            })?;
-            let site = Site {
-                live: number,
-                ..kept.record.clone()
-            };
-            if let Some(swapped) = self.store.swap(scope, SITES, SITE_ID, &kept, site).await? {
-                return Ok(swapped.record);
-            }
-        }
-        Err(busy())
     }
 
     /// Deletes the site with all its versions, and returns whether it existed.

@@ -485,3 +485,58 @@ async fn compressed_assets_have_their_inner_type_and_archives_do_not() {
         assert_eq!(sent.map(|value| value.to_str().unwrap()), encoding);
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_rollback_returns_to_the_version_that_was_live_before_the_deploy() {
+    let (fixture, scope) = (Fixture::new().await, scope());
+    fixture.deploy(&[("index.html", "good")]).await;
+    // More deploys than versions are kept.
+    for round in 0..11 {
+        fixture
+            .deploy(&[("index.html", &format!("bad {round}"))])
+            .await;
+        let site = fixture.sites.rollback(&scope, None).await.unwrap();
+        assert_eq!((site.live, site.versions.len()), (1, (round + 2).min(10)));
+    }
+    assert_eq!(fixture.text("/").await, (200, "good".to_owned()));
+    assert!(fixture.sites.rollback(&scope, None).await.is_err());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_plan_of_a_rollback_names_settings_and_files() {
+    let (fixture, scope) = (Fixture::new().await, scope());
+    fixture
+        .deploy(&[("a.txt", "old"), ("index.html", "1"), ("same.txt", "s")])
+        .await;
+    let names: Vec<String> = (0..100).map(|number| format!("new/{number:02}")).collect();
+    let mut files = vec![("index.html", "2"), ("same.txt", "s")];
+    files.extend(names.iter().map(|name| (name.as_str(), "")));
+    let mut request = fixture.request(&files).await;
+    request.settings = Some(SiteSettings {
+        fallback: "index.html".to_owned(),
+        ..SiteSettings::default()
+    });
+    fixture.sites.deploy(&scope, request, "test").await.unwrap();
+
+    let plan = fixture.sites.plan_rollback(&scope, None).await.unwrap();
+    assert_eq!(
+        (
+            plan.live,
+            plan.number,
+            plan.changes.len(),
+            plan.omitted_files
+        ),
+        (2, 1, 101, 2)
+    );
+    let first = plan.changes[..4].iter();
+    let first: Vec<_> = first
+        .map(|one| (&*one.name, one.live.is_some(), one.target.is_some()))
+        .collect();
+    let expected = [
+        ("fallback", true, false),
+        ("a.txt", false, true),
+        ("index.html", true, true),
+        ("new/00", true, false),
+    ];
+    assert_eq!(first, expected);
+}

@@ -16,6 +16,7 @@
 #![forbid(unsafe_code)]
 
 mod apps;
+mod backlog;
 mod error;
 mod open_data;
 mod openapi;
@@ -46,6 +47,7 @@ use yunbase_base::secret_box::SecretBox;
 use yunbase_base::system_store::{Scope, SystemStore};
 use yunbase_insight::Recorder;
 
+pub use self::backlog::await_backlog;
 pub use self::error::{Error, Result};
 use self::pay::batches::Batches;
 use self::pay::bills::DOWNLOADS_MAX;

@@ -10,7 +10,7 @@ use crate::ejson::{self, parse_document};
 use crate::exit::Exit;
 use crate::export::SYSTEM_PREFIX;
 use crate::failure::CliError;
-use crate::output::Format;
+use crate::output::{Format, print_warning};
 
 /// How strictly a schema is taken.
 #[derive(Debug, Clone, Copy, clap::ValueEnum)]
@@ -90,6 +90,7 @@ impl Session {
                 self.shared.output.value(&json!({ "created": collection }))
             }
             CollectionVerb::Rename { collection, to } => {
+                self.warn_of_triggers(&collection).await;
                 if self.only_say(&format!("rename {collection} to {to}"))? {
                     return Ok(());
                 }
@@ -135,6 +136,7 @@ impl Session {
                 self.shared.output.printed(printed)
             }
             CollectionVerb::Drop { collection, yes } => {
+                self.warn_of_triggers(&collection).await;
                 if self.only_say(&format!("remove collection {collection}"))? {
                     return Ok(());
                 }
@@ -146,6 +148,24 @@ impl Session {
                 }
                 self.client.drop_collection(&collection).await?;
                 self.shared.output.value(&json!({ "dropped": collection }))
+            }
+        }
+    }
+
+    /// A trigger follows a name, so it gets no more changes once its collection is renamed or dropped.
+    async fn warn_of_triggers(&self, collection: &str) {
+        let functions = match self.client.functions().list().await {
+            Ok(functions) => functions,
+            Err(error) => return print_warning(format_args!("cannot check the triggers: {error}")),
+        };
+        for function in functions {
+            let config = function.version.and_then(|version| version.config);
+            let triggers = config.unwrap_or_default().changes;
+            for trigger in triggers.iter().filter(|one| one.collection == collection) {
+                print_warning(format_args!(
+                    "trigger `{}` of function `{}` follows the name {collection}, and stops without it; change its `collection`, and deploy it",
+                    trigger.name, function.name
+                ));
             }
         }
     }

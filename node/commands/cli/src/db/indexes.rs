@@ -2,12 +2,14 @@
 
 use std::time::Duration;
 
-use bson::Bson;
+use bson::{Bson, Document};
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
-use yunbase_client::Index;
+use yunbase_base::error_code::ErrorCode;
+use yunbase_client::{Collection, Index};
 
 use super::Session;
+use crate::duplicates::UniqueKey;
 use crate::ejson::{parse_document, to_json};
 use crate::failure::CliError;
 use crate::index_advice::{create_command, field_arguments, items};
@@ -78,16 +80,21 @@ impl Session {
                 options,
                 wait,
             } => {
+                let key = unique_key(&fields, &options)?;
                 let index = parse_index(&fields, options)?;
                 if self.only_say(&format!("build index {} of {collection}", index.name()))? {
                     return Ok(());
                 }
                 let (collection, name) = (self.collection(&collection), index.name());
-                collection.create_index(&index).await?;
+                create(&collection, &index, key.as_ref()).await?;
                 let mut result = json!({ "index": name });
                 if wait {
                     index_wait::built(&collection, &name).await?;
                     result["state"] = "ready".into();
+                } else if key.is_some() && !is_ready(&collection, &name).await {
+                    print_warning(
+                        "the index is not built yet, and fails if the collection has duplicates; add --wait to learn the outcome, or see `yunbase db index list`",
+                    );
                 }
                 self.shared.output.value(&result)
             }
@@ -164,6 +171,43 @@ impl Session {
         }
         Ok(())
     }
+}
+
+/// A small collection is indexed at once, and a duplicate then fails the request.
+async fn create(
+    collection: &Collection<Document>,
+    index: &Index,
+    key: Option<&UniqueKey>,
+) -> Result<(), CliError> {
+    let Err(error) = collection.create_index(index).await else {
+        return Ok(());
+    };
+    let key = key.filter(|_| error.code() == ErrorCode::DatabaseDuplicateWrite);
+    let mut error = CliError::from(error);
+    if let Some(key) = key
+        && let Some(duplicate) = Box::pin(key.duplicate(collection)).await
+    {
+        error.message = format!("{}; {duplicate}", error.message);
+    }
+    Err(error)
+}
+
+async fn is_ready(collection: &Collection<Document>, name: &str) -> bool {
+    let indexes = collection.list_indexes().await.unwrap_or_default();
+    let mut indexes = indexes.into_iter().map(to_json);
+    indexes.any(|index| index["name"] == name && index["state"] == "ready")
+}
+
+fn unique_key(fields: &[String], options: &IndexArgs) -> Result<Option<UniqueKey>, CliError> {
+    let key = UniqueKey {
+        paths: parse_keys(fields)?
+            .into_iter()
+            .map(|(path, _)| path)
+            .collect(),
+        sparse: options.sparse,
+        partial: parse_document("--partial", options.partial.as_deref().unwrap_or("{}"))?,
+    };
+    Ok(options.unique.then_some(key))
 }
 
 /// How one path is indexed.

@@ -51,6 +51,8 @@ pub(crate) struct Project {
     pub(super) file: Option<ProjectFile>,
     /// What its files ask for and does not come about.
     pub(super) notes: Vec<String>,
+    /// Whether it has all functions of its folder, and not only some that were chosen.
+    pub(super) is_whole: bool,
 }
 
 impl Project {
@@ -163,7 +165,11 @@ impl Project {
                 |file: &ProjectFile| places.iter().any(|(name, _)| file.function(name).is_some());
             files.file = ProjectFile::read(above)?.filter(lists_any);
         }
-        files.project(places).only_functions()
+        let project = Self {
+            is_whole: false,
+            ..files.project(places)
+        };
+        project.only_functions()
     }
 
     /// Leaves out the aliases, collections and rules of the project file.
@@ -198,6 +204,7 @@ impl Project {
         if names.is_empty() {
             return Ok(self);
         }
+        self.is_whole = false;
         self.functions.retain(|one| names.contains(&one.name));
         self.broken.retain(|one| names.contains(&one.name));
         self.only_functions()

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use bson::{Document, doc};
+use bson::Document;
 use serde_json::{Value, json};
 use yunbase_base::call::is_system;
 use yunbase_base::cluster::aliases::ALIASES_MAX;
@@ -13,6 +13,7 @@ use yunbase_client::{Client, Index};
 use yunbase_docdb_core::limits::INDEXES_PER_COLLECTION_MAX;
 
 use super::project_file::{Access, DeclaredCollection, DeclaredIndex, ProjectFile};
+use yunbase_cli::duplicates::UniqueKey;
 use yunbase_cli::environment::Environment;
 use yunbase_cli::exit::Exit;
 use yunbase_cli::failure::CliError;
@@ -205,11 +206,11 @@ impl Schema {
             };
             if change == "new"
                 && live.is_some()
-                && let Some(key) = duplicate_key(client, collection, declared).await
+                && let Some(found) = duplicate(client, collection, declared).await
             {
                 return Err(conflict(say!(
-                    "index `{name}` cannot be unique, because several documents have the key {key}; correct them first",
-                    "索引 `{name}` 不能设为唯一，因为多条记录的键都是 {key}；请先修正这些记录"
+                    "index `{name}` cannot be unique, because {found}; correct them first",
+                    "索引 `{name}` 不能设为唯一，因为{found}；请先修正这些记录"
                 )));
             }
             self.row("index", &format!("{collection}.{name}"), change);
@@ -342,34 +343,14 @@ async fn note_hidden_documents(file: &ProjectFile, client: &Client) {
     }
 }
 
-/// A key that would fail the build of a unique index. The build has the last word: this misses arrays that only overlap, and
-/// gives up on a collection that is too large for one request.
-async fn duplicate_key(client: &Client, collection: &str, index: &DeclaredIndex) -> Option<Value> {
-    let paths = || index.keys.0.iter().map(|(path, _)| path);
-    // A number selects an array element in an index, but not in an expression.
-    let has_position = |path: &String| path.split('.').any(|part| part.parse::<u32>().is_ok());
-    if !index.unique || paths().any(has_position) {
-        return None;
-    }
-    let key: Vec<String> = paths().map(|path| format!("${path}")).collect();
-    let present: Vec<Document> = paths()
-        .map(|path| doc! { path: { "$exists": true } })
-        .collect();
-    let indexed = if index.sparse {
-        doc! { "$or": present }
-    } else {
-        doc! {}
-    };
-    let pipeline = [
-        doc! { "$match": indexed },
-        doc! { "$group": { "_id": key, "count": { "$sum": 1 } } },
-        doc! { "$match": { "count": { "$gt": 1 } } },
-        doc! { "$limit": 1 },
-    ];
-    let found = client
-        .collection::<Document>(collection)
-        .aggregate(pipeline);
-    Some(ejson::to_json(found.all().await.ok()?.pop()?)["_id"].take())
+/// A duplicate that would fail the build of a unique index.
+async fn duplicate(client: &Client, collection: &str, index: &DeclaredIndex) -> Option<String> {
+    let key = index.unique.then(|| UniqueKey {
+        paths: index.keys.0.iter().map(|(path, _)| path.clone()).collect(),
+        sparse: index.sparse,
+        partial: Document::new(),
+    })?;
+    key.duplicate(&client.collection(collection)).await
 }
 
 fn by_name(described: impl Iterator<Item = Value>) -> BTreeMap<String, Value> {

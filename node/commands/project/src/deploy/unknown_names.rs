@@ -1,13 +1,14 @@
-//! Reports settings that name a function or collection which neither the project nor the environment has.
+//! Reports settings that name a function or collection which neither the project nor the environment has, and the triggers of
+//! functions that only the environment has.
 //!
-//! These are notes and not errors, because it may be created later.
+//! These are notes and not errors, because a name may be created later, or belong to another project.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use yunbase_base::call::is_system;
 use yunbase_base::policy::INVOKE_PREFIX;
 use yunbase_base::policy::callers::Callers;
-use yunbase_cli::output::print_note;
+use yunbase_cli::output::{print_note, print_warning};
 use yunbase_cli::say;
 use yunbase_client::Client;
 use yunbase_client::functions::FunctionInfo;
@@ -41,6 +42,28 @@ pub(super) fn note_functions(project: &Project, live: &BTreeMap<String, Function
                 "`{setting}` in yunbase.json has no effect: function `{name}` does not exist; ignore this if it is a service",
                 "yunbase.json 中的 `{setting}` 不起作用：云函数 `{name}` 不存在；如果它是服务，请忽略此提示"
             )));
+        }
+    }
+}
+
+/// Warns of functions that run by themselves although the project does not have them, as after a folder was renamed.
+pub(super) fn warn_of_other_triggers(project: &Project, live: &BTreeMap<String, FunctionInfo>) {
+    for (name, function) in live {
+        let config = function
+            .version
+            .as_ref()
+            .and_then(|version| version.config.as_ref());
+        let Some(config) = config.filter(|_| project.is_whole && !project.has(name)) else {
+            continue;
+        };
+        let timers = config.timers.iter().map(|timer| timer.name.as_str());
+        let changes = config.changes.iter().map(|trigger| trigger.name.as_str());
+        let triggers = timers.chain(changes).collect::<Vec<_>>().join(", ");
+        if !triggers.is_empty() {
+            print_warning(say!(
+                "function `{name}` is not in this project, but its triggers still run: {triggers}; if it was renamed or removed, run `yunbase fn delete {name}`",
+                "云函数 `{name}` 不在本项目中，但它的触发器仍在运行：{triggers}；如果它已被改名或删除，请运行 `yunbase fn delete {name}`"
+            ));
         }
     }
 }

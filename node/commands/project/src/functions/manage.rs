@@ -8,7 +8,8 @@ use yunbase_client::functions::{FunctionInfo, Settings};
 use super::Session;
 use yunbase_cli::exit::Exit;
 use yunbase_cli::failure::CliError;
-use yunbase_cli::output::{ChangeArgs, Printed, print_note, would};
+use yunbase_cli::output::{ChangeArgs, OutputArgs, Printed, print_note, would};
+use yunbase_cli::rollback::{Plan, report};
 
 /// Largest secret: all variables and secrets of a function together may have so much.
 const SECRET_BYTES_MAX: u64 = 64 << 10;
@@ -17,7 +18,7 @@ const SECRET_BYTES_MAX: u64 = 64 << 10;
 pub(super) struct RollbackArgs {
     /// Function name
     name: String,
-    /// Version to restore [default: the one before the live version]
+    /// Version to restore [default: the one that the live version replaced]
     #[arg(long, value_name = "N")]
     to: Option<u64>,
     #[command(flatten)]
@@ -25,31 +26,46 @@ pub(super) struct RollbackArgs {
 }
 
 impl RollbackArgs {
-    pub(super) async fn run(self, session: &Session) -> Result<Printed, CliError> {
+    pub(super) async fn run(
+        self,
+        session: &Session,
+        output: OutputArgs,
+    ) -> Result<Printed, CliError> {
         let Self { name, to, change } = self;
+        let plan = Plan::of(&session.target, Some(&name), to).await;
         if change.dry_run {
-            let detail = session.functions.describe(&name).await?;
-            let live = detail.function.and_then(|function| function.version);
-            let live = live.map_or(0, |version| version.number);
-            let mut numbers = detail.versions.iter().map(|version| version.number);
-            let found = numbers.find(|number| to.map_or(*number < live, |to| *number == to));
-            let missing = || {
-                CliError::new(
-                    Exit::NotFound,
-                    format!("`{name}` has no such version; see `yunbase fn versions {name}`"),
-                )
+            let plan = plan?;
+            let (live, number) = match &plan {
+                Some(plan) => plan.versions(),
+                None => versions_on_older_node(session, &name, to).await?,
             };
-            let number = found.ok_or_else(missing)?;
-            return Ok(would(format!(
-                "make version {number} of `{name}` live instead of version {live}"
-            )));
+            let what = format!("make version {number} of `{name}` live instead of version {live}");
+            return Ok(report(Ok(plan), would(what), output));
         }
-        let function = session.functions.rollback(&name, to).await?;
+        let planned = plan.iter().flatten().next().map(|plan| plan.versions().1);
+        let function = session.functions.rollback(&name, planned.or(to)).await?;
         let number = function.version.map(|version| version.number);
-        Ok(Printed::Value(
-            json!({ "function": name, "version": number }),
-        ))
+        let result = Printed::Value(json!({ "function": name, "version": number }));
+        Ok(report(plan, result, output))
     }
+}
+
+/// The live version, and the one that a node of release 0.5.0 or earlier would return to.
+async fn versions_on_older_node(
+    session: &Session,
+    name: &str,
+    to: Option<u64>,
+) -> Result<(u64, u64), CliError> {
+    let detail = session.functions.describe(name).await?;
+    let live = detail.function.and_then(|function| function.version);
+    let live = live.map_or(0, |version| version.number);
+    let mut numbers = detail.versions.iter().map(|version| version.number);
+    let found = numbers.find(|number| to.map_or(*number < live, |to| *number == to));
+    let message = format!("`{name}` has no such version; see `yunbase fn versions {name}`");
+    Ok((
+        live,
+        found.ok_or_else(|| CliError::new(Exit::NotFound, message))?,
+    ))
 }
 
 #[derive(Debug, Args)]

@@ -29,6 +29,10 @@ function placeOf({ kind, node, env, subject }: Alert): { to: Target; env?: strin
       return { to: ['wechat', 'refused'], env };
     case 'outside_calls_paused':
       return { to: ['policy'], env };
+    case 'dead_letters':
+      return { to: ['functions'], env };
+    case 'index_failed':
+      return { to: ['data', subject, 'indexes'], env };
     case 'timer_ahead':
     case 'function_failing':
       return { to: ['functions', subject, 'logs'], env };

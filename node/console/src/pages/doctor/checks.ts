@@ -32,6 +32,12 @@ export function placeOfFix({ check, subject }: Finding): Target | undefined {
       return ['policy'];
     case 'concurrency_unsafe':
       return ['functions', subject, 'settings'];
+    case 'trigger_without_collection':
+      return ['functions', subject, 'triggers'];
+    case 'dead_letters':
+      return ['functions'];
+    case 'index_failed':
+      return ['data', subject, 'indexes'];
     case 'writable_collection':
       return subject === FILE_RULES ? ['files'] : ['data', subject, 'rules'];
     case 'weak_key':

@@ -22,6 +22,7 @@ import { Skeleton } from '@/ui/Progress';
 import { Table } from '@/ui/Table';
 import { Text } from '@/ui/Text';
 import { useFunctionColumns } from './columns';
+import { DeadLettersNote } from './DeadLetters';
 import { NewFunction } from './NewFunction';
 import { PausedNote } from './PausedNote';
 import { rowsOf, SORT_KEYS, type SortKey } from './rows';
@@ -79,6 +80,7 @@ export function FunctionList() {
       }
     >
       <PausedNote env={env} />
+      <DeadLettersNote env={env} />
       <DropArea
         label={t('upload.here')}
         isDisabled={refusal !== undefined}

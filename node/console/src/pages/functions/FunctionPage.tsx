@@ -14,6 +14,7 @@ import { Tabs } from '@/ui/Tabs';
 import { CodeTab } from './code/CodeTab';
 import { changesOf } from './code/draft';
 import { useDraft } from './code/drafts';
+import { DeadLettersNote } from './DeadLetters';
 import { useFunction } from './deploy';
 import styles from './FunctionPage.module.css';
 import { LogsTab } from './logs/LogsTab';
@@ -68,6 +69,7 @@ export function FunctionPage({ name }: { name: string }) {
   return (
     <Page fills title={name} trail={trail} actions={copied && <CopyAs of={copied} />}>
       <PausedNote env={env} />
+      <DeadLettersNote env={env} name={name} />
       <Tabs
         fills={fills}
         label={t('tabsLabel')}

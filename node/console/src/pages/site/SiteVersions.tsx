@@ -1,3 +1,4 @@
+import { useState } from 'react';
 import { useTranslation } from 'react-i18next';
 import { call } from '@/api/call';
 import { useChange } from '@/api/hooks';
@@ -9,6 +10,7 @@ import { Button } from '@/ui/Button';
 import { Bytes, RelativeTime } from '@/ui/figures';
 import { useFormat } from '@/ui/format';
 import { Table } from '@/ui/Table';
+import { RollbackDialog } from './RollbackDialog';
 
 export interface SiteVersionsProps {
   env: string;
@@ -21,12 +23,14 @@ export interface SiteVersionsProps {
 export function SiteVersions({ env, site: { live, versions }, refusal }: SiteVersionsProps) {
   const { t } = useTranslation(['site', 'common']);
   const format = useFormat();
+  const [chosen, setChosen] = useState<number>();
   const change = useChange((number: number) => call('Sites/Rollback', { env, number }), { refreshes: ['Sites/Describe'] });
   const makeLive = (number: number) =>
     change.mutate(number, {
       onSuccess: () => notify(t('isLive', { number }), { label: t('common:undo'), onPress: () => change.mutate(live) }),
     });
   return (
+<>
     <Table
       label={t('versions')}
       rows={versions}
@@ -57,12 +61,14 @@ export function SiteVersions({ env, site: { live, versions }, refusal }: SiteVer
             small
             whyNot={refusal}
             isPending={change.isPending && change.variables === number}
-            onPress={() => makeLive(number)}
+            onPress={() => setChosen(number)}
           >
             {t(number < live ? 'rollBack' : 'makeLive')}
           </Button>
         )
       }
     />
+{chosen !== undefined && <RollbackDialog env={env} number={chosen} onClose={() => setChosen(undefined)} onConfirm={() => { setChosen(undefined); makeLive(chosen); }} />}
+</>
   );
 }

@@ -22,6 +22,7 @@ use super::log::{Read, SharedLog};
 use super::matching::Matcher;
 use super::place;
 use crate::background::Background;
+use crate::catch_up::Handled;
 use crate::record::{CHANGES, ChangeRecord};
 
 /// How soon the position is stored after a change of the collection that the trigger does not select. A restore lists the changes
@@ -65,6 +66,7 @@ pub(super) async fn follow(
     };
     let consumer = Consumer {
         ledger: Ledger::at(position),
+        handled: background.progress.begin(&env, &id, position),
         matcher: Arc::new(matcher),
         delivery: Delivery::new(background.clone(), env, record, ending.clone()),
         deliveries: JoinSet::new(),
@@ -88,6 +90,8 @@ struct Consumer {
     /// The trigger's document as it was last read or written.
     kept: Kept<ChangeRecord>,
     ledger: Ledger,
+    /// Tells waiting timers how far `ledger` has come.
+    handled: Handled,
     matcher: Arc<Matcher>,
     delivery: Arc<Delivery>,
     deliveries: JoinSet<Option<PendingChange>>,
@@ -107,6 +111,7 @@ impl Consumer {
         let ending = self.ending.clone();
         let (mut is_behind, mut read_at) = (true, Instant::now());
         while !ending.is_cancelled() {
+            *self.handled.lock() = self.ledger.ended();
             let save_at = self.save_at();
             tokio::select! {
                 () = ending.cancelled() => {}

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use parking_lot::Mutex;
+use serde_json::Value;
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
 use yunbase_base::call::{Caller, Failure, Retry};
@@ -60,7 +61,8 @@ impl Delivery {
         }
         let position = place::text(pending.position);
         let (function, trigger) = (&self.record.function, &self.record.trigger);
-        let name = format!("change:{function}:{}:{position}", trigger.name);
+        let change = (&**function, &*trigger.name, &*position);
+        let name = request_prefix(change);
         let mut backoff = Backoff::of(&name);
         let mut failed = 0;
         let last = loop {
@@ -68,8 +70,7 @@ impl Delivery {
                 place = self.permits.acquire() => place.ok()?,
                 () = self.ending.cancelled() => return None,
             };
-            // Each attempt needs a new id: reusing one would return its stored failure.
-            let call = self.call(pending.event.clone(), format!("{name}:{failed}"));
+            let call = attempt(&self.env, change, failed, pending.event.clone());
             let outcome = self.background.functions.call(call).await;
             drop(place);
             let failure = match outcome {
@@ -109,11 +110,15 @@ impl Delivery {
             attempts,
             at: bson::DateTime::from_millis(self.background.clock.now_unix_ms()),
         };
+        let event: Value = serde_json::from_slice(event).unwrap_or_default();
+        let document = event["DocumentId"].to_string();
         tracing::warn!(
             env = self.env,
             dead_letter = letter.id,
+            collection = self.record.trigger.collection,
+            document,
             reason = letter.message,
-            "delivery of a change failed permanently; stored as a dead letter"
+            "delivery of a change failed permanently; stored as a dead letter, which `yunbase fn dead-letters` lists"
         );
         let mut backoff = Backoff::of(&letter.id);
         while let Err(error) = self.write(&letter).await {
@@ -131,26 +136,37 @@ impl Delivery {
         Ok(())
     }
 
-    fn call(&self, event: Bytes, request_id: String) -> FunctionCall {
-        FunctionCall {
-            env: self.env.clone(),
-            function: self.record.function.clone(),
-            qualifier: None,
-            event,
-            source: Source::Change,
-            caller: Caller::System,
-            depth: 0,
-            address: None,
-            request_id,
-            once: true,
-            deadline: Instant::now() + BACKGROUND_CALL_TIME,
-        }
-    }
-
     async fn pause(&self, time: Duration) -> Option<()> {
         tokio::select! {
             () = tokio::time::sleep(time) => Some(()),
             () = self.ending.cancelled() => None,
         }
+    }
+}
+
+fn request_prefix((function, trigger, position): (&str, &str, &str)) -> String {
+    format!("change:{function}:{trigger}:{position}")
+}
+
+/// The call for a change, given by its function, trigger and position, after `failed` attempts. Each attempt has its own
+/// request id, because reusing one would return its stored failure.
+pub(crate) fn attempt(
+    env: &str,
+    change: (&str, &str, &str),
+    failed: i64,
+    event: Bytes,
+) -> FunctionCall {
+    FunctionCall {
+        env: env.to_owned(),
+        function: change.0.to_owned(),
+        qualifier: None,
+        event,
+        source: Source::Change,
+        caller: Caller::System,
+        depth: 0,
+        address: None,
+        request_id: format!("{}:{failed}", request_prefix(change)),
+        once: true,
+        deadline: Instant::now() + BACKGROUND_CALL_TIME,
     }
 }

@@ -7,12 +7,13 @@ use tokio_util::sync::CancellationToken;
 use yunbase_base::call::{Failure, ReadLevel};
 use yunbase_base::functions::limits::LOOK_PAUSE;
 use yunbase_base::leadership::Led;
-use yunbase_base::system_store::record;
+use yunbase_base::system_store::{SystemStore, record};
 use yunbase_docdb_core::op::FindOp;
 
 use super::consumer;
 use super::log::SharedLog;
 use crate::background::{Background, Tasks};
+use crate::catch_up::CatchUp;
 use crate::record::{CHANGES, ChangeRecord, ChangeTrigger};
 
 /// Runs the triggers until this node loses leadership and their deliveries have finished.
@@ -21,6 +22,7 @@ pub(super) async fn follow(background: Arc<Background>, led: Led, log: Arc<Share
     let mut tasks = Tasks::default();
     let mut running: HashMap<String, (ChangeTrigger, CancellationToken)> = HashMap::new();
     let mut needs_reload = true;
+    let mut catch_up = CatchUp::begin(&background, &led);
     loop {
         needs_reload |= tasks.sweep() || news.has_changed().unwrap_or(false);
         running.retain(|id, _| tasks.has(id));
@@ -29,11 +31,15 @@ pub(super) async fn follow(background: Arc<Background>, led: Led, log: Arc<Share
                 return;
             }
             running.values().for_each(|(_, ending)| ending.cancel());
+            catch_up = catch_up.again();
         } else if needs_reload {
             // Later writes set the changed flag again.
             news.mark_unchanged();
-            match triggers(&background, &led.env).await {
-                Ok(triggers) => {
+            // This replica is the leader. If it is stale nevertheless, the trigger's own task reads the record again.
+            match stored_triggers(&background.store, &led.env, ReadLevel::Stale).await {
+                Ok(records) => {
+                    let triggers = records.into_iter().map(|one| (one.id, one.trigger));
+                    let triggers: HashMap<String, ChangeTrigger> = triggers.collect();
                     needs_reload = false;
                     for (id, (trigger, ending)) in &running {
                         if triggers.get(id) != Some(trigger) {
@@ -47,8 +53,12 @@ pub(super) async fn follow(background: Arc<Background>, led: Led, log: Arc<Share
                         let ending = CancellationToken::new();
                         let (background, env) = (background.clone(), led.env.clone());
                         let (log, ends) = (log.clone(), ending.clone());
-                        tasks.start(id.clone(), || {
-                            consumer::follow(background, env, log, id.clone(), ends)
+                        let (catch_up, own) = (catch_up.clone(), id.clone());
+                        tasks.start(id.clone(), || async move {
+                            let may_run = ends.run_until_cancelled(catch_up.before_changes());
+                            if may_run.await == Some(true) {
+                                consumer::follow(background, env, log, own, ends).await;
+                            }
                         });
                         running.insert(id, (trigger, ending));
                     }
@@ -62,26 +72,22 @@ pub(super) async fn follow(background: Arc<Background>, led: Led, log: Arc<Share
     }
 }
 
-/// All triggers of an environment, by the ids of their documents.
-async fn triggers(
-    background: &Background,
+/// All triggers of an environment.
+pub(crate) async fn stored_triggers(
+    store: &SystemStore,
     env: &str,
-) -> Result<HashMap<String, ChangeTrigger>, Failure> {
+    level: ReadLevel,
+) -> Result<Vec<ChangeRecord>, Failure> {
     let scope = Background::scope(env, "changes");
-    let (mut triggers, mut after) = (HashMap::new(), Vec::new());
+    let (mut triggers, mut after) = (Vec::new(), Vec::new());
     loop {
         let find = FindOp {
             after,
             ..FindOp::default()
         };
-        // This replica is the leader. If it is stale nevertheless, the trigger's own task reads the record again.
-        let found = background
-            .store
-            .find(&scope, CHANGES, find, ReadLevel::Stale);
-        let (documents, next) = found.await?;
+        let (documents, next) = store.find(&scope, CHANGES, find, level).await?;
         for document in &documents {
-            let record = record::<ChangeRecord>(document)?;
-            triggers.insert(record.id, record.trigger);
+            triggers.push(record(document)?);
         }
         if next.is_empty() {
             return Ok(triggers);

@@ -48,7 +48,16 @@ impl Kit {
     }
 
     async fn deploy(&self, result: &str, dry_run: bool) -> Live {
-        let deployment = Deployment {
+        self.deploy_with(result, dry_run, |_| {}).await
+    }
+
+    async fn deploy_with(
+        &self,
+        result: &str,
+        dry_run: bool,
+        change: impl FnOnce(&mut Deployment),
+    ) -> Live {
+        let mut deployment = Deployment {
             name: NAME.to_owned(),
             code: self.upload(result).await,
             config: VersionConfig {
@@ -67,11 +76,17 @@ impl Kit {
             base: 0,
             force: true,
         };
+        change(&mut deployment);
         let (scope, deployments) = (scope(), vec![deployment]);
         let deployer = &self.deployer;
         let deployed = deployer.deploy(&scope, deployments, "tester", dry_run);
         let (mut lives, _) = deployed.await.unwrap();
         lives.remove(0)
+    }
+
+    async fn roll_back(&self, number: i64) -> Option<i64> {
+        let live = self.deployer.rollback(&scope(), NAME, number).await;
+        live.ok().map(|live| live.version.number)
     }
 
     /// The packages in `folder`, as a starting process finds them.
@@ -202,4 +217,110 @@ async fn a_deployed_package_survives_garbage_collection() {
         .await
         .unwrap();
     assert_eq!(kit.stage.collect_garbage().await, hashes.len() as u64);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_rollback_returns_to_the_version_that_was_live_before_the_deploy() {
+    let kit = Kit::new().await;
+    let good = kit.deploy("good", false).await.version;
+    // More deploys than versions are kept.
+    for round in 0..=VERSIONS_MAX {
+        let change = |deployment: &mut Deployment| deployment.code = Code::Live;
+        kit.deploy_with(&format!("bad{round}"), false, change).await;
+        assert_eq!(kit.roll_back(0).await, Some(1), "round {round}");
+    }
+    assert_eq!(kit.called().await.version, good);
+    assert_eq!(kit.roll_back(0).await, None);
+    let versions = kit.deployer.versions(&scope(), NAME).await.unwrap();
+    assert_eq!(versions.len(), VERSIONS_MAX);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn versions_of_earlier_releases_roll_back_to_the_preceding_number() {
+    let (kit, scope) = (Kit::new().await, scope());
+    let mut lives = Vec::new();
+    for result in ["a", "b", "c"] {
+        let change = |one: &mut Deployment| one.variables = [("A".into(), result.into())].into();
+        lives.push(kit.deploy_with(result, false, change).await);
+    }
+    for Live { version, .. } in &lives {
+        let filter = doc! { "_id": &version.id };
+        let stored = kit
+            .store
+            .replace(&scope, VERSIONS, &version.id, filter, version, false);
+        assert!(stored.await.unwrap());
+    }
+    let plan = kit
+        .deployer
+        .plan_rollback(&scope, NAME, 0, true)
+        .await
+        .unwrap();
+    assert_eq!((plan.number, plan.variables_unknown), (2, true));
+    assert_eq!(kit.roll_back(0).await, Some(2));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_plan_of_a_rollback_names_what_changes_and_the_variables_that_stay() {
+    let (kit, scope) = (Kit::new().await, scope());
+    let map = |pairs: &[(&str, &str)]| -> BTreeMap<String, String> {
+        pairs
+            .iter()
+            .map(|&(name, value)| (name.into(), value.into()))
+            .collect()
+    };
+    kit.deploy_with("one", false, |one| {
+        one.config.timers.push(crate::record::Timer {
+            name: "daily".into(),
+            cron: "0 0 9 * * * *".into(),
+            time_zone: "UTC".into(),
+            missed: crate::record::Missed::Once,
+            message: String::new(),
+        });
+    })
+    .await;
+    let (variables, none) = (
+        map(&[("DISCOUNT", "0.9"), ("KEY", "k"), ("SAME", "s")]),
+        map(&[]),
+    );
+    let deployer = &kit.deployer;
+    deployer
+        .configure(&scope, NAME, variables, &none, &[])
+        .await
+        .unwrap();
+    kit.deploy_with("two", false, |two| {
+        two.variables = map(&[("DISCOUNT", "0.09"), ("SAME", "s")]);
+        (two.config.timeout_s, two.config.http_paths) = (9, vec!["/pay".into()]);
+    })
+    .await;
+    let secrets = map(&[("KEY", "k")]);
+    deployer
+        .configure(&scope, NAME, none, &secrets, &[])
+        .await
+        .unwrap();
+
+    let plan = deployer.plan_rollback(&scope, NAME, 0, true).await.unwrap();
+    let all = plan.changes.iter().chain(&plan.kept_variables);
+    let all: Vec<_> = all
+        .map(|one| {
+            (
+                &*one.kind,
+                &*one.name,
+                one.live.as_deref(),
+                one.target.as_deref(),
+            )
+        })
+        .collect();
+    let timer = r#"{"cron":"0 0 9 * * * *","time_zone":"UTC","missed":"once"}"#;
+    let expected = [
+        ("path", "/pay", Some(""), None),
+        ("setting", "timeout_s", Some("9"), Some("5")),
+        ("timer", "daily", None, Some(timer)),
+        ("variable", "DISCOUNT", Some("0.09"), Some("0.9")),
+    ];
+    assert_eq!((all[0].0, &all[1..]), ("code", &expected[..]));
+    let for_viewers = deployer
+        .plan_rollback(&scope, NAME, 0, false)
+        .await
+        .unwrap();
+    assert!(for_viewers.kept_variables.is_empty());
 }

@@ -16,6 +16,7 @@ use yunbase_docdb_core::op::FindOp;
 
 use super::turn;
 use crate::background::Background;
+use crate::catch_up::CatchUp;
 use crate::record::{TIMERS, TimerRecord};
 
 /// Runs due timers until this node loses leadership, then waits for active runs.
@@ -26,10 +27,14 @@ pub(super) async fn follow(background: Arc<Background>, led: Led) {
     let mut running: HashMap<tokio::task::Id, String> = HashMap::new();
     let mut next_due: Option<i64> = None;
     let mut needs_reload = true;
+    let mut catch_up = CatchUp::begin(&background, &led);
     loop {
         let leads = background.lead.still_leads(&led);
         if !leads && turns.is_empty() {
             return;
+        }
+        if !leads {
+            catch_up = catch_up.again();
         }
         let now_ms = background.clock.now_unix_ms();
         needs_reload |=
@@ -52,7 +57,8 @@ pub(super) async fn follow(background: Arc<Background>, led: Led) {
                         }
                         let (background, env) = (background.clone(), led.env.clone());
                         let id = timer.id.clone();
-                        let task = turns.spawn(turn::take(background, env, timer.id));
+                        let task =
+                            turns.spawn(turn::take(background, env, timer.id, catch_up.clone()));
                         running.insert(task.id(), id);
                     }
                 }

@@ -17,11 +17,17 @@ use yunbase_base::system_store::{Changes, Kept};
 
 use super::schedule::Schedule;
 use crate::background::{Background, Backoff, time_text};
+use crate::catch_up::CatchUp;
 use crate::record::{Missed, TIMERS, TimerRecord};
 
 /// Processes a timer's due time and returns once the timer has advanced. If no leader or worker is available, retries while this
 /// node leads.
-pub(super) async fn take(background: Arc<Background>, env: String, id: String) {
+pub(super) async fn take(
+    background: Arc<Background>,
+    env: String,
+    id: String,
+    mut catch_up: Arc<CatchUp>,
+) {
     let turn = Turn {
         background: &background,
         env: &env,
@@ -29,13 +35,15 @@ pub(super) async fn take(background: Arc<Background>, env: String, id: String) {
     };
     let mut backoff = Backoff::of(&id);
     loop {
-        match turn.attempt().await {
+        match turn.attempt(&catch_up).await {
             Ok(true) => return,
             Ok(false) => {}
             Err(error) => {
                 let pause = backoff.next();
                 tracing::warn!(env, timer = id, %error, ?pause, "failed to run a timer; retrying");
                 tokio::time::sleep(pause).await;
+                // What has kept this timer from running has probably held up payments and triggers too.
+                catch_up = catch_up.again();
             }
         }
         if !background.lead.leads(&env) {
@@ -51,8 +59,9 @@ struct Turn<'a> {
 }
 
 impl Turn<'_> {
-    /// Returns `false` if the document changed and must be read again.
-    async fn attempt(&self) -> Result<bool, Failure> {
+    /// Returns `false` if the document changed and must be read again. Does nothing if the environment is paused or led
+    /// elsewhere before it has caught up.
+    async fn attempt(&self, catch_up: &CatchUp) -> Result<bool, Failure> {
         let store = &self.background.store;
         let scope = Background::scope(self.env, self.id);
         let Some(mut kept) = store.get::<TimerRecord>(&scope, TIMERS, self.id).await? else {
@@ -64,20 +73,24 @@ impl Turn<'_> {
             return Ok(true);
         }
         let is_fresh = kept.record.taken.is_none();
+        // Judged before the wait, which must not make the timer miss its time.
+        let on_time = now_ms - LATE.as_millis() as i64;
+        let is_missed = due_ms < on_time;
+        if is_fresh && is_missed && kept.record.timer.missed == Missed::Skip {
+            tracing::info!(
+                env = self.env,
+                timer = self.id,
+                due = time_text(due_ms),
+                "no node could run the timer in time; skipping this run"
+            );
+            return self.move_on(&kept, on_time).await;
+        }
+        if !catch_up.before_timers().await {
+            return Ok(true);
+        }
         let taken = match kept.record.taken {
             Some(taken) => taken,
             None => {
-                let on_time = now_ms - LATE.as_millis() as i64;
-                let is_missed = due_ms < on_time;
-                if is_missed && kept.record.timer.missed == Missed::Skip {
-                    tracing::info!(
-                        env = self.env,
-                        timer = self.id,
-                        due = time_text(due_ms),
-                        "no node could run the timer in time; skipping this run"
-                    );
-                    return self.move_on(&kept, on_time).await;
-                }
                 let taken = DateTime::from_millis(if is_missed { on_time } else { due_ms });
                 match self.mark(&kept, Some(taken)).await? {
                     Some(marked) => kept = marked,

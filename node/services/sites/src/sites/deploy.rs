@@ -1,7 +1,7 @@
 //! Stores a new version and makes it live.
 //!
-//! All chunks are pinned and durable before the commit that references them. The same commit drops the oldest version,
-//! whose chunks garbage collection then deletes unless something else references them.
+//! All chunks are pinned and durable before the commit that references them. The same commit drops the oldest version
+//! other than the replaced one. Garbage collection then deletes its chunks unless something else references them.
 
 use std::collections::HashSet;
 
@@ -115,6 +115,7 @@ impl Sites {
             not_found: index.not_found,
             created_at_ms: self.clock.now_unix_ms(),
             created_by: by.to_owned(),
+            replaced: None,
         };
         let (site, is_new) = self.commit(scope, version, &content).await?;
         self.blobs.end(upload);
@@ -171,16 +172,23 @@ impl Sites {
                         return Ok((kept.record, false));
                     }
                     changes.expect_id(SITES, SITE_ID, &kept);
+                    version.replaced = Some(kept.record.live);
                     kept.record.versions
                 }
                 None => {
                     changes.expect_none(SITES, SITE_ID);
+                    version.replaced = None;
                     Vec::new()
                 }
             };
             version.number = versions.first().map_or(1, |newest| newest.number + 1);
             versions.insert(0, version.clone());
-            for dropped in versions.drain(VERSIONS_MAX.min(versions.len())..) {
+            while versions.len() > VERSIONS_MAX
+                && let Some(oldest) = versions
+                    .iter()
+                    .rposition(|one| Some(one.number) != version.replaced)
+            {
+                let dropped = versions.remove(oldest);
                 changes.remove(SITE_VERSIONS, &references_id(dropped.number));
             }
             let id = references_id(version.number);

@@ -380,6 +380,7 @@ impl Files {
             broken,
             file: self.file,
             notes: self.notes,
+            is_whole: true,
         }
     }
 }

@@ -71,7 +71,7 @@ export const ENVIRONMENT_ACTS = {
   policy: ['update'],
   data: ['import', 'export', 'update_many', 'write_result', 'remove_many', 'delete'],
   form: ['set', 'remove', 'add_row', 'change_row', 'remove_row'],
-  function: ['deploy', 'configure', 'rollback', 'delete'],
+  function: ['deploy', 'configure', 'rollback', 'delete', 'retry_dead_letter', 'discard_dead_letters'],
   file: ['purge'],
   site: ['deploy', 'rollback', 'delete'],
   wechat: [

@@ -14,6 +14,7 @@ import { bytesOf, compare } from '../code/compare';
 import { FilesDiff } from '../code/FilesDiff';
 import { partText } from '../config/parts';
 import { AFTER_DEPLOY, useSource } from '../deploy';
+import { KeptVariables } from './KeptVariables';
 
 /** How long nodes may take to have an earlier version ready. */
 const ROLLBACK_MS = 120_000;
@@ -102,6 +103,7 @@ export function VersionDiff({ env, name, live, versions, from, to, onChoose, onC
           options={options}
         />
       </Toolbar>
+      {to !== live && <KeptVariables env={env} name={name} number={to} />}
       {!seesCode && <Note>{whyNot('data.read')}</Note>}
       {error ? (
         <ErrorNote error={error} />

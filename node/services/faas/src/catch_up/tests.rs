@@ -1,0 +1,138 @@
+//! Tests of the order in which work resumes, on a paused clock.
+
+use bson::doc;
+use futures::FutureExt as _;
+use tokio::sync::watch;
+use yunbase_base::testing::ENV;
+
+use super::*;
+use crate::record::{CHANGES, ChangeTrigger, Missed, TIMERS, Timer};
+use crate::trigger_fixture::{Behaviour, Fixture, Functions, Node, START_MS, scope};
+use crate::{changes, timers};
+
+/// A paused environment with one pending change, and a timer that was due ten seconds ago.
+struct Shop {
+    functions: Arc<Functions>,
+    node: Node,
+    /// Whether the payments have caught up.
+    is_paid: watch::Sender<bool>,
+}
+
+impl Shop {
+    async fn new(missed: Missed, trigger_time: Duration) -> Self {
+        let bed = Fixture::new();
+        let trigger = ChangeTrigger {
+            name: "changed".to_owned(),
+            collection: "orders".to_owned(),
+            kinds: vec!["insert".to_owned()],
+            filter: String::new(),
+            retries: 1,
+        };
+        let trigger = changes::record("f", &trigger, None, "0.0");
+        bed.put(ENV, CHANGES, &trigger.id, &trigger).await;
+        let timer = Timer {
+            name: "cancel".to_owned(),
+            cron: "0 */10 * * * * *".to_owned(),
+            time_zone: String::new(),
+            missed,
+            message: String::new(),
+        };
+        let timer = timers::record("f", &timer, None, START_MS).unwrap();
+        bed.put(ENV, TIMERS, &timer.id, &timer).await;
+        let (store, order) = (bed.store(), doc! { "_id": "a" });
+        store.insert(&scope(ENV), "orders", &order).await.unwrap();
+
+        let functions = Functions::new(0, move |call, _| {
+            let is_timer = call.request_id.starts_with("timer:");
+            let time = if is_timer {
+                Duration::ZERO
+            } else {
+                trigger_time
+            };
+            (Behaviour::Returns, time)
+        });
+        let node = Node::new(&bed, &functions, |background, stopping| {
+            let changes = changes::run(background.clone(), stopping.clone());
+            let both = futures::future::join(changes, timers::run(background, stopping));
+            Box::pin(both.map(drop))
+        });
+        let (is_paid, paid) = watch::channel(false);
+        node.wait_for(Box::new(move |_, _| {
+            let mut paid = paid.clone();
+            Box::pin(async move { drop(paid.wait_for(|is_paid| *is_paid).await) })
+        }));
+        pass(610).await;
+        Self {
+            functions,
+            node,
+            is_paid,
+        }
+    }
+
+    fn ran(&self) -> String {
+        let runs = self.functions.runs();
+        let names = runs
+            .iter()
+            .filter_map(|run| run.event["TriggerName"].as_str());
+        names.collect::<Vec<_>>().join(" ")
+    }
+}
+
+async fn pass(seconds: u64) {
+    sleep(Duration::from_secs(seconds)).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn payments_precede_triggers_which_precede_timers() {
+    // The wait is longer than a minute, but must not make a timer miss its time.
+    for missed in [Missed::Once, Missed::Skip] {
+        let shop = Shop::new(missed, Duration::from_secs(30)).await;
+        shop.node.lead(true);
+        pass(100).await;
+        assert_eq!(shop.ran(), "");
+        shop.is_paid.send_replace(true);
+        pass(29).await;
+        assert_eq!(shop.ran(), "changed");
+        pass(3).await;
+        assert_eq!(shop.ran(), "changed cancel");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn each_wait_ends_at_its_deadline() {
+    let shop = Shop::new(Missed::Once, Duration::from_secs(900)).await;
+    shop.node.lead(true);
+    for (seconds, expected) in [
+        (118, ""),
+        (5, "changed"),
+        (115, "changed"),
+        (5, "changed cancel"),
+    ] {
+        pass(seconds).await;
+        assert_eq!(shop.ran(), expected);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn another_pause_begins_the_waits_again() {
+    let shop = Shop::new(Missed::Once, Duration::ZERO).await;
+    for leads in [true, false, true] {
+        shop.node.lead(leads);
+        pass(100).await;
+        assert_eq!(shop.ran(), "");
+    }
+    shop.is_paid.send_replace(true);
+    pass(2).await;
+    assert_eq!(shop.ran(), "changed cancel");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_timer_waits_for_nothing_once_all_has_caught_up() {
+    let shop = Shop::new(Missed::Once, Duration::ZERO).await;
+    shop.is_paid.send_replace(true);
+    shop.node.lead(true);
+    pass(5).await;
+    shop.is_paid.send_replace(false);
+    pass(587).await;
+    assert_eq!(shop.ran(), "changed cancel cancel");
+}

@@ -1,0 +1,52 @@
+//! The routes of the gRPC services beside `Functions`, and the service `FunctionRollbacks`.
+
+use tonic::service::Routes;
+use tonic::{Request, Response, Status};
+use yunbase_auth::grpc::Authenticator;
+use yunbase_base::roles::Action;
+use yunbase_proto::dead_letters_server::DeadLettersServer;
+use yunbase_proto::function_rollbacks_server::{FunctionRollbacks, FunctionRollbacksServer};
+use yunbase_proto::{PlanFunctionRollbackRequest, RollbackPlan};
+
+use super::{reads_data, status_of};
+use crate::NodeFunctions;
+use crate::dead_letters::{DeadLetterService, DeadLetters};
+use crate::deploy::Deployer;
+
+/// Serves `DeadLetters` and `FunctionRollbacks`.
+pub fn grpc_routes(functions: &NodeFunctions, authenticator: Authenticator) -> axum::Router {
+    let authenticator = authenticator.with_status(status_of);
+    let letters = DeadLetterService {
+        letters: DeadLetters(functions.background.clone()),
+        authenticator: authenticator.clone(),
+    };
+    let rollbacks = RollbackService {
+        deployer: functions.deployer.clone(),
+        authenticator,
+    };
+    Routes::new(DeadLettersServer::new(letters))
+        .add_service(FunctionRollbacksServer::new(rollbacks))
+        .into_axum_router()
+        .reset_fallback()
+}
+
+struct RollbackService {
+    deployer: Deployer,
+    authenticator: Authenticator,
+}
+
+#[tonic::async_trait]
+impl FunctionRollbacks for RollbackService {
+    async fn plan_function_rollback(
+        &self,
+        request: Request<PlanFunctionRollbackRequest>,
+    ) -> Result<Response<RollbackPlan>, Status> {
+        let (args, method) = (request.get_ref(), "FunctionRollbacks/PlanFunctionRollback");
+        let begun = (self.authenticator).begin(&request, method, Action::SchemaView, &args.env);
+        let call = begun.await?;
+        let number = i64::try_from(args.number).unwrap_or(i64::MAX);
+        let plan =
+            (self.deployer).plan_rollback(&call.scope, &args.name, number, reads_data(&call));
+        call.reply(plan.await)
+    }
+}
