@@ -242,7 +242,7 @@ impl ImportArgs {
             room: None,
             is_in_doubt: false,
         };
-        let client = target.connect().await?;
+        let client = target.connect().await?.with_new_operation();
         if !dry_run {
             import.room = Box::pin(Room::for_import(target, expected_bytes)).await?;
         }

@@ -180,14 +180,21 @@ impl PersonalDataService {
         }
         let mentions = mentions::count(&self.documents, scope, &erasure.subject, &holdings);
         let mentions = mentions.await.map_err(failed)?;
-        for holding in holdings {
+        for holding in &holdings {
             let count = holding.count(&self.documents).await.map_err(failed)?;
-            found.extend((count > 0).then_some((holding, count)));
+            found.extend((count > 0).then(|| (holding.clone(), count)));
         }
         let is_retained =
             |(holding, _): &(Holding, u64)| matches!(holding.treatment, Treatment::Retain(_));
         let is_mentioned = mentions.iter().any(|one| one.documents > 0);
         if erasure.id.is_empty() && found.iter().all(is_retained) && !is_mentioned {
+            let has_history = self.map.lifecycle().level() >= history::LEVEL;
+            for holding in holdings.iter().filter(|_| has_history) {
+                let is_known = erasure.is_in_history(&self.documents, holding).await;
+                if is_known.map_err(failed)? {
+                    return Ok((found, mentions));
+                }
+            }
             return Err(Status::not_found(format!(
                 "no user, document or file has the id `{id:.64}`; see `yunbase user list`"
             )));

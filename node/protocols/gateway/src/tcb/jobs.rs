@@ -335,6 +335,8 @@ impl Task {
 
     async fn execute(&self, op: Op) -> Result<OpReply, Failure> {
         self.lease.check().await?;
+        // The `#` makes all writes of the job one operation in the history.
+        let request_id = format!("{}#", self.scope.request_id);
         let context = CallContext {
             state: &self.state,
             execute: &self.gate,
@@ -342,7 +344,7 @@ impl Task {
             caller: self.caller.clone(),
             env: self.scope.env.clone(),
             deadline: Instant::now() + self.state.limits.request_deadline,
-            request_id: &self.scope.request_id,
+            request_id: &request_id,
         };
         context.run(op).await
     }

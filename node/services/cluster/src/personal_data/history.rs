@@ -16,14 +16,31 @@ impl Erasure {
         loop {
             self.apply(store, holding).await?;
             // An undo may have restored a document in between, so the last round must find nothing.
-            if is_system(&holding.name) || !or_empty(self.forget(store, holding).await)? {
+            if !or_empty(self.search(store, holding, true).await)? {
                 return Ok(());
             }
         }
     }
 
-    /// Deletes the earlier versions of her documents, and returns whether there were any.
-    async fn forget(&self, store: &SystemStore, holding: &Holding) -> Result<bool, Failure> {
+    /// Whether the collection's history has a document that was the person's. Needs the same level.
+    pub async fn is_in_history(
+        &self,
+        store: &SystemStore,
+        holding: &Holding,
+    ) -> Result<bool, Failure> {
+        or_empty(self.search(store, holding, false).await)
+    }
+
+    /// Returns whether there are earlier versions of her documents, and `deletes` them.
+    async fn search(
+        &self,
+        store: &SystemStore,
+        holding: &Holding,
+        deletes: bool,
+    ) -> Result<bool, Failure> {
+        if is_system(&holding.name) {
+            return Ok(false);
+        }
         let person = Person {
             ids: [&self.subject.owners[..], &self.subject.uids[..]].concat(),
             owner_fields: vec!["_openid".to_owned()],
@@ -35,6 +52,9 @@ impl Erasure {
             let find = Request::Traces { person, from }.into_op(name)?;
             let Traces { documents, next } = answer(&store.run(scope, find).await?)?;
             if !documents.is_empty() {
+                if !deletes {
+                    return Ok(true);
+                }
                 has_found = true;
                 (store.run(scope, Step::Erase(documents).into_op(name)?)).await?;
             }
