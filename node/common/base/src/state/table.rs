@@ -1,4 +1,4 @@
-//! The rows of the table of state. `docs/restoring.md` and `docs/personal-data.md` describe them, and `node/tests/state` reads
+//! The rows of the table of state. `docs/state.md` and `docs/personal-data.md` describe them, and `node/tests/state` reads
 //! this file and checks each row on a running cluster, so keep each row on one line.
 
 use super::Backup::{Decrypted, No, Yes};
@@ -109,7 +109,7 @@ pub const TABLE: &[State] = &[
     row("settings", Cluster, TOPOLOGY, Keep, Drop, Unrelated),
     row("environments", Cluster, TOPOLOGY, Custom, Drop, Unrelated),
     row("deleted_environments", Cluster, TOPOLOGY, Custom, Drop, Unrelated),
-    row("pinned_aliases", Cluster, TOPOLOGY, Keep, Drop, Unrelated),
+    row("pinned_aliases", Cluster, No("the backup of each environment records where its aliases lead"), Custom, Drop, Unrelated),
     row("token_salts", Cluster, TOPOLOGY, Keep, Drop, Unrelated),
     row("feature_level", Cluster, TOPOLOGY, Keep, Drop, Unrelated),
     row("recoveries", Cluster, TOPOLOGY, Keep, Drop, Unrelated),
