@@ -318,6 +318,8 @@ fn a_number_cell_shows_a_typed_fraction_and_a_long_integer_in_full() {
             .next()
             .unwrap()
     };
-    // The built-in formats 0 and 1 are `General` and `0`.
-    assert_eq!(["A2", "B2", "C2", "D2"].map(format), ["0", "0", "1", "1"]);
+    // The built-in format 0 is General.
+    let whole = format("C2");
+    assert!(styles.contains(&format!("numFmtId=\"{whole}\" formatCode=\"0\"")));
+    assert_eq!(["A2", "B2", "D2"].map(format), ["0", "0", whole]);
 }
