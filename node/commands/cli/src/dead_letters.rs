@@ -53,7 +53,7 @@ impl DeadLetterArgs {
         let Some(id) = self.retry.as_ref().or(self.discard.as_ref()) else {
             let has_events = output.format() != Format::Table;
             let letters = service.list(function, has_events).await?;
-            return output.printed(Printed::Rows(letters.into_iter().map(row).collect()));
+            return output.printed(Printed::Rows(letters.iter().map(row).collect()));
         };
         let mut letters = service.list(function, false).await?;
         letters.retain(|letter| id == ALL || letter.id == *id);
@@ -213,7 +213,7 @@ fn explained(status: Status) -> CliError {
     }
 }
 
-fn row(letter: DeadLetter) -> Value {
+fn row(letter: &DeadLetter) -> Value {
     let parsed = |text: &str| serde_json::from_str::<Value>(text).ok();
     let mut row = json!({
         "id": letter.id, "function": letter.function, "collection": letter.collection, "operation": letter.operation,

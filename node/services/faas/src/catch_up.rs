@@ -31,9 +31,12 @@ pub type PaymentBacklog = Box<dyn Fn(String, Duration) -> BoxFuture<'static, ()>
 /// The position up to which a running trigger has handled all changes.
 pub(crate) type Handled = Arc<Mutex<Position>>;
 
-/// The progress of the triggers that run on this node, by environment and id. Their stored positions lag by minutes.
+/// An environment, and the id of a trigger in it.
+type Key = (String, String);
+
+/// The progress of the triggers that run on this node. Their stored positions lag by minutes.
 #[derive(Default)]
-pub(crate) struct Progress(Mutex<HashMap<(String, String), Weak<Mutex<Position>>>>);
+pub(crate) struct Progress(Mutex<HashMap<Key, Weak<Mutex<Position>>>>);
 
 impl Progress {
     /// Lists a trigger until the result is dropped.

@@ -44,7 +44,7 @@ async fn await_none(wechat: &Wechat, env: &str, collection: &'static str, filter
             Ok(found) if found.is_empty() => return,
             Ok(_) => {}
             Err(error) => {
-                tracing::debug!(env, collection, %error, "failed to read the payment tasks")
+                tracing::debug!(env, collection, %error, "failed to read the payment tasks");
             }
         }
         tokio::time::sleep(POLL_PAUSE).await;

@@ -167,6 +167,10 @@ const ofEnvironment = {
   'Data/Call': { send: (caller) => grpc(caller, 'Data/Call', field(1, field(2, env), field(15, field(1, 'orders')))), shows, refusal: /PERMISSION_DENIED/ },
   'Data/Watch': { send: (caller) => rpcStream(caller, 'Data/Watch', { env, collection: 'orders' }, true), shows },
 
+  'DeadLetters/ListDeadLetters': {},
+  'DeadLetters/RetryDeadLetter': { message: { id: 'absent' } },
+  'DeadLetters/DiscardDeadLetters': { message: { ids: ['absent'] } },
+
   'Deletions/ListDroppedCollections': {},
   'Deletions/RestoreCollection': { prepare: droppedCollection, message: (id) => ({ id }) },
   'Deletions/PurgeCollection': { prepare: droppedCollection, message: (id) => ({ id }) },
@@ -195,6 +199,7 @@ const ofEnvironment = {
   'Functions/Describe': { message: { name: 'coupon' } },
   'Functions/Source': { message: { name: 'coupon' }, shows },
   'Functions/DeploySource': { message: () => source('draft') },
+  'FunctionRollbacks/PlanFunctionRollback': { message: { name: 'coupon', number: 2 } },
   'Functions/Rollback': { message: { name: 'coupon', number: 2 } },
   'Functions/Delete': { prepare: newFunction, message: (name) => ({ name }) },
   'Functions/Configure': { message: { name: 'send_code', variables: { LEVEL: '1' } } },
@@ -244,6 +249,7 @@ const ofEnvironment = {
 
   'Sites/Deploy': { message: () => ({ upload: upload(), files: [{ path: 'index.html' }], dryRun: true }) },
   'Sites/Describe': {},
+  'SiteRollbacks/PlanSiteRollback': { message: { number: 1 } },
   'Sites/Rollback': { message: { number: 1 } },
   'Sites/Delete': { last: true },
   'Space/CheckRoom': {},
