@@ -174,7 +174,7 @@ impl Written {
                 records.extend(id.map(|id| (id, Some(item.document.to_vec()))));
             }
             (Some(records), Kind::Remove(id)) => {
-                records.extend(text_of(id, "").map(|id| (id, None)))
+                records.extend(text_of(id, "").map(|id| (id, None)));
             }
             _ => {}
         }
