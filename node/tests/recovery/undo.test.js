@@ -62,7 +62,7 @@ test('a wrong price and stock are undone, and a later sale stays', async () => {
   assert.deepEqual([reverted, unchanged], [1, GOODS - 1]);
   assert.deepEqual(find('goods', { stock: { $ne: 50 } }), [{ _id: 'g1', price: 10, stock: 47, sold: 3 }, { _id: 'g7', price: 10, stock: 49, sold: 1 }]);
   assert.deepEqual([newest('goods').operation, newest('goods').origin], [operation, 'undo']);
-  assert.match(cli('audit', '--action', 'data.undo'), new RegExp(`undo ${operation} wrote 1 documents`));
+  assert.match(cli('audit', '--env', dev.env, '--action', 'data.undo'), new RegExp(`undo ${operation} wrote 1 documents`));
 });
 
 test('an undo runs a trigger only if told to, so a wallet is credited once', async () => {
