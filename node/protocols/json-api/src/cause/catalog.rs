@@ -23,6 +23,10 @@ pub(super) const TEMPLATES: &[(&str, &str)] = &[
     ("index_exists", "index '{index}' already exists with a different definition, or its build failed; drop it first"),
     ("index_parallel_arrays", "index '{index}' cannot index parallel arrays: '{first}' and '{second}'; make one of them a single value"),
     ("geo_index_missing", "a query by distance needs a 2dsphere index on '{field}' that is ready, and collection '{collection}' has none; create one"),
+    // History.
+    ("history_reach", "{what} the history of collection '{collection}', which begins at {since} and does not cross a drop or a restore; for older changes, restore a copy with `yunbase backup restore --as NEW --at TIME` and export the documents from it"),
+    ("history_level", "history needs feature level {needed}; finalize the upgrade first"),
+    ("history_collection_missing", "collection `{collection}` does not exist; if it was dropped, `yunbase db collection restore` brings it back with its history"),
     // Policies.
     ("callers_missing", "compatibility {value} needs the callers of each function that gets WeChat's events; put these into `functions` of yunbase.json, and deploy:{lines}also list `@users` if pages call the function, and each function of yours that writes its event; `yunbase migrate` offers such lists"),
     ("callers_required", "`{function}` cannot lose its `callers`, because a push route or an order of the last 90 days names it; change the list instead"),
