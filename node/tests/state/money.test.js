@@ -50,14 +50,14 @@ before(async () => {
 });
 
 test('after the restore of one collection, the plan and the retry say that the other writes are repeated', async () => {
-  const payment = await order('first');
+  const payment = await order('credit');
   const at = await backUp();
   await notify(payment);
   await delivered();
-  assert.match(await restore(at, '--collection', 'orders'), /undone only in this collection.*first\n.*repeats what the callbacks wrote to other collections.*restore the whole environment/);
+  assert.match(await restore(at, '--collection', 'orders'), /undone only in this collection.*credit\n.*repeats what the callbacks wrote to other collections.*restore the whole environment/);
   const [{ id }] = await notices();
   for (const selected of ['undone', id]) {
-    await site.refuses(['wechat', 'notices', '--retry', selected], 6, /repeats what the callback wrote to the others.*orders first\n.*add --yes/);
+    await site.refuses(['wechat', 'notices', '--retry', selected], 6, /repeats what the callback wrote to the others.*orders credit\n.*add --yes/);
   }
   assert.deepEqual([(await notices())[0].abandoned, await wallet()], [true, FEN]);
 
@@ -75,30 +75,30 @@ test('after the restore of one collection, the plan and the retry say that the o
 });
 
 test('a refund that a restore makes the app forget is named, and is not paid twice', async () => {
-  const refund = (outRefundNo) => cloudPay('refund', { outTradeNo: 'first', outRefundNo, totalFee: FEN, refundFee: 2000 });
+  const refund = (outRefundNo) => cloudPay('refund', { outTradeNo: 'credit', outRefundNo, totalFee: FEN, refundFee: 2000 });
   const sent = () => shop.outside.wechat.requests.filter(({ path }) => path.endsWith('/refunds')).length;
   const at = await backUp();
-  assert.equal((await refund('r1')).resultCode, 'SUCCESS');
-  assert.match(await restore(at), /refunds were requested after the moment.*: r1 \(first: ¥20\.00\)\n/);
-  assert.match((await refund('r2')).errCodeDes, /`r1` of 2000 fen .* was made.* restore/);
+  assert.equal((await refund('refund-1')).resultCode, 'SUCCESS');
+  assert.match(await restore(at), /refunds were requested after the moment.*: refund-1 \(credit: ¥20\.00\)\n/);
+  assert.match((await refund('refund-2')).errCodeDes, /`refund-1` of 2000 fen .* was made.* restore/);
   assert.equal(sent(), 1);
-  await cloudPay('queryRefund', { outRefundNo: 'r1' });
-  assert.equal((await refund('r2')).resultCode, 'SUCCESS');
+  await cloudPay('queryRefund', { outRefundNo: 'refund-1' });
+  assert.equal((await refund('refund-2')).resultCode, 'SUCCESS');
 });
 
 test('the notice of an open order that a restore removes is held, unless the app places the order again', async () => {
   const earlier = await order('earlier');
   const at = await backUp();
-  const [lost, waiting] = [await order('lost'), await order('waiting'), await order('repeated')];
+  const [lost, waiting] = [await order('missing'), await order('waiting'), await order('repeated')];
   await site.cli('policy', 'set', 'triggers=false');
   for (const payment of [earlier, waiting]) await notify(payment);
   const plan = await restore(at);
-  assert.match(plan, /open orders were placed after the moment.*: \S+\/lost, \S+\/repeated, \S+\/waiting\n/);
+  assert.match(plan, /open orders were placed after the moment.*: \S+\/missing, \S+\/repeated, \S+\/waiting\n/);
   assert.match(plan, /notices arrived after the moment.*: \S+\/earlier\n/);
   await site.cli('policy', 'set', 'triggers=true');
   for (const payment of [lost, await order('repeated')]) await notify(payment);
 
-  await retry(async () => assert.deepEqual((await notices()).map((one) => [one.out_trade_no, one.abandoned]), [['lost', true], ['waiting', true]]));
+  await retry(async () => assert.deepEqual((await notices()).map((one) => [one.out_trade_no, one.abandoned]), [['missing', true], ['waiting', true]]));
   assert.deepEqual([await wallet(), await site.findings(/pay_und/)], [3 * FEN, ['pay_undelivered']]);
   for (const { id, out_trade_no: _id, last_error: reason } of await notices()) {
     assert.match(reason, /restore .* may have removed the order/);

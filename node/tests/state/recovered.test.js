@@ -1,12 +1,13 @@
 'use strict';
 // A cluster that is drawn from a seed is recovered on a new server. All that the API lists is equal, apart from what the plan
-// names, and every name leads where it did. YUNBASE_SEEDS=FIRST-LAST chooses the clusters.
+// names, and every name leads where it did. YUNBASE_SEEDS=FIRST-LAST chooses the clusters; seed 0 has only an original and its copy.
 
 const assert = require('node:assert/strict');
 const { createHash } = require('node:crypto');
 const fs = require('node:fs');
 const path = require('node:path');
 const { test } = require('node:test');
+const { isDeepStrictEqual } = require('node:util');
 const { run, scratch, write } = require('../internet/programs');
 const { NEWEST } = require('../lib/compatibility');
 const { BINARY } = require('../lib/processes');
@@ -15,7 +16,7 @@ const { FILE, PAGES, PASSPHRASE, destroy, recoverByPage, saveByPage } = require(
 const { Shop } = require('./shop');
 const { ROOT } = require('./table');
 
-const [FIRST, LAST = FIRST] = (process.env.YUNBASE_SEEDS ?? (process.env.YUNBASE_TEST_FULL ? '1-10' : '1-2')).split('-').map(Number);
+const [FIRST, LAST = FIRST] = (process.env.YUNBASE_SEEDS ?? (process.env.YUNBASE_TEST_FULL ? '0-10' : '0-2')).split('-').map(Number);
 const STEPS = 30;
 const ENVS = ['alpha', 'beta', 'dev', 'prod', 'staging', 'zoo'];
 const NAMES = [...ENVS, 'cloud1-abc', 'cloud2-def'];
@@ -28,6 +29,8 @@ const NAMED = {
   'Deletions/ListDroppedCollections': /do not have the dropped collections and deleted environments/,
   'Operators/ListOperatorSessions': /not in a backup .*operator_sessions/,
 };
+/** The plan names this collection too. */
+const SIGNING_KEYS = '_sys.keys';
 /** Estimates, counters of one replica, and the progress of backups and drills. A restore creates each collection anew. */
 const VOLATILE = new Set(['sizeEstimate', 'indexSizeEstimate', 'usedCount', 'createdAt', 'states', 'drills', 'next', 'requested', 'pending']);
 
@@ -137,6 +140,8 @@ class Owner {
     }
     for (const env of this.live) {
       await add(`collections ${env}`, 'Data/Execute', { env, listCollections: {} });
+      const { described } = listed[`collections ${env}`];
+      described.documents = described.documents.filter(({ name }) => name !== SIGNING_KEYS);
       listed[`goods ${env}`] = await this.site.documents('goods', env);
       // The recovery starts the triggers by removing the override.
       delete listed[`Policies/GetPolicy ${env}`].settings.find(({ name }) => name === 'triggers').overridden;
@@ -160,7 +165,7 @@ for (let seed = FIRST; seed <= LAST; seed++) {
     await site.cli('db', 'index', 'create', 'goods', 'sku', '--unique', '--sparse', '--wait');
     await owner.deploy('prod', 0);
     await owner.copy('prod', 'dev');
-    for (let tag = 1; tag <= STEPS; tag++) await owner.step(tag);
+    for (let tag = 1; tag <= (seed === 0 ? 0 : STEPS); tag++) await owner.step(tag);
     const options = [['--keep', owner.pick(['30d', '90d'])], ['--full-at', owner.pick(['any', '03:00+08:00'])], ['--rate-limit', owner.pick(['auto', 'off'])]];
     await site.cli('backup', 'schedule', 'set', '--all', '--full-only', ...options.flat());
 
@@ -176,9 +181,12 @@ for (let seed = FIRST; seed <= LAST; seed++) {
     const plan = await run(BINARY, ['recovery', 'restore', FILE], { env: { YUNBASE_RECOVERY_PASSPHRASE: PASSPHRASE } });
     assert.equal(plan.status, 6, plan.stderr);
     assert.deepEqual(plan.stderr.match(/(?<=^create environment )\S+/gm).sort(), owner.live.toSorted());
-    for (const line of Object.values(NAMED)) assert.match(plan.stderr, line);
+    for (const line of [...Object.values(NAMED), new RegExp(`not in a backup .*: ${SIGNING_KEYS}`)]) assert.match(plan.stderr, line);
     await recoverByPage(PAGES[0], site);
-    assert.deepEqual(await owner.listed(), listed);
+    const recovered = await owner.listed();
+    const differing = Object.keys(listed).filter((key) => !isDeepStrictEqual(recovered[key], listed[key]));
+    assert.deepEqual(differing.map((key) => `${key}: ${JSON.stringify(listed[key])} became ${JSON.stringify(recovered[key])}`), []);
     assert.deepEqual(await owner.reached(), reached);
+    if (seed === 0) assert.equal(reached['cloud1-abc'], 'prod');
   });
 }

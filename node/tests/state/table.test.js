@@ -9,7 +9,7 @@ const { Shop, bearer } = require('./shop');
 const { BACKED_UP, TABLE, assertRows, read, stateOf, withSettings } = require('./table');
 
 /** These have one document, which never changes. */
-const CONSTANT = ['_sys.settings', '_sys.file_link_keys', 'operator_wechat_settings', 'backup_schedule'];
+const CONSTANT = ['_sys.settings', '_sys.file_link_keys', '_sys.notice_receivers', 'operator_wechat_settings', 'backup_schedule'];
 
 const shop = new Shop(Shop.site(26300));
 const custom = (row, cases) => cases[row.name] ?? assert.fail(`the test does not say what becomes of ${row.name}`);

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 
 use bson::{Bson, Document, RawDocument, RawDocumentBuf};
 use futures::TryStreamExt as _;
+use yunbase_base::collections::VERSIONS;
 use yunbase_base::state::{self, State, User};
 use yunbase_docdb_core::definition;
 use yunbase_docdb_core::op::Op;
@@ -123,9 +124,13 @@ pub(super) fn of_definitions(
 
 /// Adds the settings in one document of a system collection, without the fields that the node changes as it runs.
 fn add_record(settings: &mut Settings<Bson>, collection: &'static str, bytes: &[u8]) {
-    let Ok(record) = RawDocument::from_bytes(bytes).and_then(Document::try_from) else {
+    let Ok(mut record) = RawDocument::from_bytes(bytes).and_then(Document::try_from) else {
         return;
     };
+    if collection == VERSIONS {
+        // A deploy adds this to the version that it replaces.
+        record.remove("last_variables");
+    }
     let id = match record.get("_id") {
         Some(Bson::String(id)) => id.clone(),
         other => other.map(Bson::to_string).unwrap_or_default(),
