@@ -77,7 +77,9 @@ const defaults: Answers = {
   'JoinTokens/ListJoinTokens': () => ({ tokens: [{ id: 'permanent', createdAtMs: 0, expiresAtMs: 0 }] }),
   'Policies/GetPolicy': () => policy('open'),
   'Policies/UpdatePolicy': ({ preset }) => policy(preset || 'open'),
-  'Workers/ListSharing': ({ name = '' }) => ({ functions: [{ name, shared: true, reason: '', detail: '', closedAs: '' }] }),
+  'Workers/ListSharing': ({ name = '' }) => ({
+    functions: [{ name, shared: true, reason: '', detail: '', closedAs: '', callers: '', getsNotices: false }],
+  }),
   'Forms/ListForms': () => ({ forms: [] }),
   'UserAddresses/ListUserAddresses': ({ user = '' }) => ({ uid: user, addresses: [] }),
   'UserAddresses/ListUserContacts': () => ({ contacts: [] }),

@@ -109,7 +109,7 @@ test('the settings say why a function does not share a worker, and why it is clo
   await fake(page, {
     ...answers,
     'Workers/ListSharing': ({ name = '' }) => ({
-      functions: [{ name, shared: false, reason: 'code', detail, closedAs: 'pay_callback' }],
+      functions: [{ name, shared: false, reason: 'code', detail, closedAs: 'pay_callback', callers: '', getsNotices: false }],
     }),
   });
   await asOperator(page);
