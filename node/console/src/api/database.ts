@@ -49,17 +49,25 @@ export type Database = {
   [O in Operation]: (input: Input<O>, options?: CallOptions) => Promise<Results[O]>;
 };
 
-/** The database of an environment. */
-export function database(env: string): Database {
+/** The database of an environment. Writes with the same `operationName`, from `newOperation`, are one operation in the history. */
+export function database(env: string, operationName?: string): Database {
   return new Proxy({} as Database, {
-    get: (_, operation: Operation) => (input: object, options?: CallOptions) => execute(env, operation, input, options),
+    get: (_, operation: Operation) => (input: object, options?: CallOptions) =>
+      execute(env, operationName, operation, input, options),
   });
 }
 
-async function execute(env: string, operation: Operation, input: object, options?: CallOptions): Promise<unknown> {
+async function execute(
+  env: string,
+  operationName: string | undefined,
+  operation: Operation,
+  input: object,
+  options?: CallOptions,
+): Promise<unknown> {
   const request: DataRequest = { env, [operation]: input };
   if (READS.has(operation)) return resultOf(await call('Data/Execute', request, { ...options, repeatable: true }));
   const sequenced = { ...request, ...(await nextSequence(env)) };
+  if (operationName) sequenced.requestId = `${operationName}#${sequenced.sequence}`;
   try {
     return resultOf(await call('Data/Execute', sequenced, { ...options, repeatable: true }));
   } catch (error) {

@@ -22,6 +22,7 @@ declare module 'i18next' {
       forms: typeof import('./en/forms.json');
       functions: typeof import('./en/functions.json');
       goLive: typeof import('./en/goLive.json');
+      history: typeof import('./en/history.json');
       home: typeof import('./en/home.json');
       jobs: typeof import('./en/jobs.json');
       logs: typeof import('./en/logs.json');

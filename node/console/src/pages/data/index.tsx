@@ -5,6 +5,7 @@
 // | `collections` | the list, the frame around a collection, create, rename, drop, restore |
 // | `documents` | the grid, filters, editing, import and export |
 // | `indexes`, `aggregation`, `rules`, `watch`, `form` | the other tabs |
+// | `history` | who changed what, and undo |
 // | `script` | the script box |
 // | `explain` | how a query is carried out |
 import { lazy, Suspense } from 'react';

@@ -69,7 +69,7 @@ export const ENVIRONMENT_ACTS = {
   index: ['create', 'drop'],
   rules: ['set'],
   policy: ['update'],
-  data: ['import', 'export', 'update_many', 'write_result', 'remove_many', 'delete'],
+  data: ['import', 'export', 'update_many', 'write_result', 'remove_many', 'delete', 'undo'],
   form: ['set', 'remove', 'add_row', 'change_row', 'remove_row'],
   function: ['deploy', 'configure', 'rollback', 'delete'],
   file: ['purge'],

@@ -17,7 +17,7 @@ import { CollectionNav } from './CollectionNav';
 import styles from './collections.module.css';
 import { useCollections } from './useCollections';
 
-type TabId = 'documents' | 'indexes' | 'aggregation' | 'rules' | 'watch' | 'form';
+type TabId = 'documents' | 'indexes' | 'aggregation' | 'rules' | 'watch' | 'history' | 'form';
 
 interface TabEntry {
   id: TabId;
@@ -31,6 +31,7 @@ const TABS: readonly [TabEntry, ...TabEntry[]] = [
   { id: 'aggregation', needs: 'data.read', Component: lazy(() => import('../aggregation')) },
   { id: 'rules', needs: 'schema.view', Component: lazy(() => import('../rules')) },
   { id: 'watch', needs: 'data.read', Component: lazy(() => import('../watch')) },
+  { id: 'history', needs: 'data.write', Component: lazy(() => import('../history')) },
   { id: 'form', needs: 'rules.change', Component: lazy(() => import('../form')) },
 ];
 

@@ -162,6 +162,7 @@ export function DocumentBrowser({ query, names, onChange }: DocumentBrowserProps
           onFilter={(path, value) => onChange({ filter: toLine({ type: 'object', fields: [[path, value]] }) })}
           onDuplicate={(document) => create(toText(withoutId(document)))}
           onRemove={(document) => remove.one(document)}
+          onUndone={refresh}
           onClose={() => openDocument(undefined)}
         />
       )}

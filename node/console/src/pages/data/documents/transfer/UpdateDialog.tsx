@@ -7,6 +7,7 @@ import { Note } from '@/ui/notes';
 import { JsonError } from '@/values/json';
 import { fromText } from '@/values/parse';
 import { encodeDocument } from '@/values/value';
+import { useRemedy } from '../../history/useRemedy';
 import { startTask } from '../tasks';
 import { updateDocuments } from './updateDocuments';
 import type { Chosen } from './walk';
@@ -39,6 +40,7 @@ export function UpdateDialog({ chosen, count, isExact, onStart, onClose }: Updat
   const { t } = useTranslation('data');
   const [text, setText] = useState('{\n  \n}');
   const update = updateOf(text);
+  const remedy = useRemedy();
   const start = async () => {
     if (!update) return;
     onStart();
@@ -57,7 +59,7 @@ export function UpdateDialog({ chosen, count, isExact, onStart, onClose }: Updat
     >
       <p>{t('update.text')}</p>
       <JsonEditor label={t('update.fields')} lines={8} value={text} onChange={setText} />
-      <Note tone="warn">{t('update.warning')}</Note>
+      <Note tone="warn">{t('update.warning', { remedy })}</Note>
     </FormDialog>
   );
 }

@@ -1,4 +1,5 @@
 import { database } from '@/api/database';
+import { newOperation } from '@/api/operation';
 import type { Control } from '../tasks';
 import { type Chosen, walk } from './walk';
 
@@ -9,11 +10,12 @@ import { type Chosen, walk } from './walk';
 export async function removeDocuments(chosen: Chosen, total: number, { signal, goesOn }: Control): Promise<number> {
   const { env, find, selection } = chosen;
   const { collection, filter = {} } = find;
+  const own = database(env, newOperation());
   let removed = 0;
   for await (const documents of walk(chosen, signal, { projection: { _id: 1 } })) {
     const ids = { _id: { $in: documents.map(({ _id }) => _id) } };
     const both = selection.all ? { $and: [filter, ids] } : ids;
-    removed += (await database(env).remove({ collection, filter: both, multi: true })).removed;
+    removed += (await own.remove({ collection, filter: both, multi: true })).removed;
     if (!(await goesOn({ documents: removed, share: total ? removed / total : undefined }))) break;
   }
   return removed;

@@ -1,4 +1,5 @@
 import { database } from '@/api/database';
+import { newOperation } from '@/api/operation';
 import type { BsonDocument } from '@/api/types';
 import { stringifyJson } from '@/values/json';
 import type { Control } from '../tasks';
@@ -10,13 +11,14 @@ export async function updateDocuments(chosen: Chosen, update: BsonDocument, tota
   const { collection, filter = {} } = find;
   // An update can move a document ahead in the index that is being read, where it would be found again.
   const seen = new Set<string>();
+  const own = database(env, newOperation());
   let modified = 0;
   for await (const documents of walk(chosen, control.signal, { projection: { _id: 1 } })) {
     const fresh = documents.map(({ _id }) => _id).filter((id) => !seen.has(stringifyJson(id)));
     for (const id of fresh) seen.add(stringifyJson(id));
     const ids = { _id: { $in: fresh } };
     const both = selection.all ? { $and: [filter, ids] } : ids;
-    modified += (await database(env).update({ collection, filter: both, update, multi: true })).modified;
+    modified += (await own.update({ collection, filter: both, update, multi: true })).modified;
     if (!(await control.goesOn({ documents: seen.size, share: total ? Math.min(seen.size / total, 1) : undefined }))) break;
   }
   return modified;
