@@ -80,6 +80,7 @@ const defaults: Answers = {
   'Workers/ListSharing': ({ name = '' }) => ({
     functions: [{ name, shared: true, reason: '', detail: '', closedAs: '', callers: '', getsNotices: false }],
   }),
+  'History/ListDocumentChanges': () => ({ changes: [], next: '', reachMs: 0 }),
   'Forms/ListForms': () => ({ forms: [] }),
   'UserAddresses/ListUserAddresses': ({ user = '' }) => ({ uid: user, addresses: [] }),
   'UserAddresses/ListUserContacts': () => ({ contacts: [] }),

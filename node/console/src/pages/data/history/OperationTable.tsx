@@ -60,7 +60,7 @@ export function OperationTable({ operations, field, onUndo }: OperationTableProp
           title: t('origin.label'),
           render: ({ origin, onBehalf }) => <Origin origin={origin} onBehalf={onBehalf} />,
         },
-        { id: 'counts', title: t('documents'), render: counts },
+        { id: 'counts', title: t('changeCounts'), render: counts },
         { id: 'fields', title: t('fields'), isExtra: true, render: fields },
       ]}
       actions={(operation) => (

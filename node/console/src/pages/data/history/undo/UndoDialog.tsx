@@ -150,6 +150,7 @@ export function UndoDialog({ collection, subject, onWritten, onClose }: UndoDial
             <section ref={previewArea} className={styles.report} style={{ minHeight }} aria-label={t('preview.title')}>
               <h3>{t('preview.title')}</h3>
               {subject.documentId && !decisions.filter && <p>{t('preview.wholeOperation')}</p>}
+              {subject.selection.origin && <p>{t('preview.oneCollection')}</p>}
               {filterError && <p>{t('preview.filterFirst')}</p>}
               {preview?.state === 'failed' && (
                 <ErrorNote error={preview.error} onRetry={() => start(preview.request, preview.tally)} />
