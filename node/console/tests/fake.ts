@@ -77,9 +77,12 @@ const defaults: Answers = {
   'JoinTokens/ListJoinTokens': () => ({ tokens: [{ id: 'permanent', createdAtMs: 0, expiresAtMs: 0 }] }),
   'Policies/GetPolicy': () => policy('open'),
   'Policies/UpdatePolicy': ({ preset }) => policy(preset || 'open'),
-  'Workers/ListSharing': ({ name = '' }) => ({ functions: [{ name, shared: true, reason: '', detail: '', closedAs: '' }] }),
   'DeadLetters/ListDeadLetters': () => ({ letters: [], next: '', total: 0 }),
   'FunctionRollbacks/PlanFunctionRollback': ({ number = 0 }) => ({ live: 0, number, changes: [], omittedFiles: 0, keptVariables: [], variablesUnknown: false }),
+  'Workers/ListSharing': ({ name = '' }) => ({
+    functions: [{ name, shared: true, reason: '', detail: '', closedAs: '', callers: '', getsNotices: false }],
+  }),
+  'History/ListDocumentChanges': () => ({ changes: [], next: '', reachMs: 0 }),
   'Forms/ListForms': () => ({ forms: [] }),
   'UserAddresses/ListUserAddresses': ({ user = '' }) => ({ uid: user, addresses: [] }),
   'UserAddresses/ListUserContacts': () => ({ contacts: [] }),
