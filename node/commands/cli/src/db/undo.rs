@@ -260,6 +260,11 @@ impl UndoArgs {
         let request = self.preview_request(&target.env)?;
         let preview = pass(target, request.clone(), None).await?;
         preview.explain(&self.collection);
+        if let Some(origin) = &self.origin {
+            print_note(format_args!(
+                "what {origin} wrote in other collections needs an undo of its own"
+            ));
+        }
         if dry_run {
             return preview.print(output, true);
         }

@@ -1,6 +1,7 @@
 import { FileUp } from 'lucide-react';
 import { useRef, useState } from 'react';
 import { useTranslation } from 'react-i18next';
+import { newOperation } from '@/api/operation';
 import { usePlace } from '@/app/place';
 import { Button } from '@/ui/Button';
 import { Dialog } from '@/ui/Dialog';
@@ -44,7 +45,7 @@ export function ImportDialog({ collection, file: dropped, onClose }: ImportDialo
     if (!source) return;
     onClose();
     void startTask({ env, collection, label: t('import.label', { name: source.file.name }) }, (control) =>
-      importFile(source, { env, collection, policy }, control),
+      importFile(source, { env, collection, policy, operation: newOperation() }, control),
     );
   };
 

@@ -1,5 +1,5 @@
 // Writes the edits of a table's row. The node has merged them; this only sends its update, and reports if that came too late.
-import { database } from '@/api/database';
+import type { Database } from '@/api/database';
 import type { BsonDocument } from '@/api/types';
 import { toLine } from '@/values/text';
 import { at, decode, type Value } from '@/values/value';
@@ -22,8 +22,7 @@ const shown = (value: Value | undefined): string => (value ? toLine(value) : '-'
 const decoded = (json: unknown): Value | undefined => (json === undefined ? undefined : decode(json));
 const expected = (condition: unknown): Value | undefined => decoded((condition as BsonDocument).$eq);
 
-export async function writeEdit(env: string, collection: string, edit: Edit): Promise<void> {
-  const own = database(env);
+export async function writeEdit(own: Database, collection: string, edit: Edit): Promise<void> {
   if ((await own.update({ collection, ...edit })).matched) return;
   const { _id, ...conditions } = edit.filter;
   const { documents } = await own.find({ collection, filter: { _id }, limit: 1 });

@@ -17,6 +17,8 @@ export interface Target {
   env: string;
   collection: string;
   policy: Policy;
+  /** Makes all writes of the import one operation in the history. */
+  operation?: string;
 }
 
 export interface Written {
@@ -98,10 +100,10 @@ async function writeEach(target: Target, ready: readonly Ready[], isKnown: (one:
 }
 
 /** Inserts all or, if one of them is refused, none. */
-async function insert({ env, collection }: Target, ready: readonly Ready[]): Promise<boolean> {
+async function insert({ env, collection, operation }: Target, ready: readonly Ready[]): Promise<boolean> {
   if (!ready.length) return true;
   try {
-    await database(env).insert({ collection, documents: ready.map(({ document }) => document) });
+    await database(env, operation).insert({ collection, documents: ready.map(({ document }) => document) });
     return true;
   } catch (error) {
     if (isAboutRow(error)) return false;
@@ -121,9 +123,9 @@ async function existing({ env, collection }: Target, ready: readonly Ready[]): P
 async function writeOne(target: Target, one: Ready, isKnown: boolean): Promise<'written' | 'skipped'> {
   const { env, collection, policy } = target;
   const { document, id, row } = one;
-  const own = database(env);
+  const own = database(env, target.operation);
   if (row.change) {
-    if (typeof row.change === 'object') await writeEdit(env, collection, row.change);
+    if (typeof row.change === 'object') await writeEdit(own, collection, row.change);
     return row.change === 'deleted' ? 'skipped' : 'written';
   }
   if (id && policy === 'replace') {
