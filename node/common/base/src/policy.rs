@@ -351,7 +351,7 @@ impl Policy {
     #[must_use]
     pub fn at_level(mut self, level: u32) -> Self {
         for name in IMPLIED_SWITCHES {
-            if self.allows_at(level, name) {
+            if self.allows_at(level, name) && !self.allows(name) {
                 self.overrides.insert(name.to_owned(), "true".to_owned());
             }
         }

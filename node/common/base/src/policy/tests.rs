@@ -178,6 +178,8 @@ fn earlier_nodes_get_switches_and_nothing_that_they_would_ignore() {
         policy.set(name, value).unwrap();
         policy
     };
+    let newest = with(COMPATIBILITY, "0.6");
+    assert_eq!(newest.clone().at_level(DECLARATIONS_LEVEL), newest);
     let expanded = with(COMPATIBILITY, "0.5").for_nodes_at(4).unwrap();
     assert_eq!(expanded.overrides()[STRICT_CALLBACKS], "true");
     for policy in [with(COMPATIBILITY, "0.6"), with("callers.paid", "@wechat")] {
