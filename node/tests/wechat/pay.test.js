@@ -227,6 +227,27 @@ test('a partial refund that gets status 429 is marked and looked up, and the pay
   await delivered(outTradeNo);
 });
 
+test('of two calls that overlap, the second does not refund even after the first has ended', async () => {
+  await harness.cliAside('deploy', harness.folderOf({ refunder: { timeout: 60, source: `const cloud = require('wx-server-sdk');
+    cloud.init({ env: cloud.DYNAMIC_CURRENT_ENV });
+    const taps = cloud.database().collection('refusals');
+    exports.main = async ({ waitsFor, ...refund }) => {
+      if (waitsFor) await taps.add({ data: { _id: waitsFor } });
+      while (waitsFor && (await taps.where({ _id: waitsFor }).count()).total) await new Promise((resolve) => setTimeout(resolve, 50));
+      return cloud.cloudPay.refund(refund);
+    };` } }));
+  const [{ outTradeNo, notice }, waitsFor] = [await payOrder(), newNumber()];
+  await wechat.pay.send(notice);
+  await delivered(outTradeNo);
+  const tap = (more) => call('refunder', { subMchId: mchId, outTradeNo, outRefundNo: newNumber(), totalFee: 990, refundFee: 100, ...more }, { token: ann });
+  const second = tap({ waitsFor });
+  await soon(async () => assert.equal((await db().collection('refusals').where({ _id: waitsFor }).count()).total, 1));
+  assertMembers(await tap(), { resultCode: 'SUCCESS' });
+  await db().collection('refusals').doc(waitsFor).remove();
+  assert.match((await second).errCodeDes, /was not sent.*simultaneous call/);
+  assertMembers(await tap(), { resultCode: 'SUCCESS' });
+});
+
 test('queryRefund finds the refunds of an order, ten at a time', async () => {
   const [{ outTradeNo, notice }, other] = [await payOrder(), await payOrder()];
   for (const one of [notice, other.notice]) await wechat.pay.send(one);

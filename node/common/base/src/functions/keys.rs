@@ -68,6 +68,9 @@ struct Payload<T> {
     /// The function that holds the key, for the `callers` of those that it calls.
     #[serde(rename = "f", skip_serializing_if = "Option::is_none")]
     function: Option<String>,
+    /// When the call arrived, before it waited for an instance.
+    #[serde(rename = "i", skip_serializing_if = "Option::is_none")]
+    issued_at_ms: Option<i64>,
 }
 
 /// The call that holds a key.
@@ -83,6 +86,9 @@ pub struct KeyHolder {
     /// The function; empty in keys from nodes of an earlier release.
     #[serde(rename = "f", default)]
     pub function: String,
+    /// When the call arrived; missing in keys from nodes of an earlier release.
+    #[serde(rename = "i")]
+    pub issued_at_ms: Option<i64>,
 }
 
 /// A key as a function gets it.
@@ -150,6 +156,7 @@ impl FunctionKeys {
             content: grant,
             nonce: rand::random(),
             function: function.map(str::to_owned),
+            issued_at_ms: function.map(|_| crate::clock::now_ms()),
             // A longer id could make the key too long.
             call_id: call_id
                 .filter(|id| id.len() <= CALL_ID_BYTES_MAX)

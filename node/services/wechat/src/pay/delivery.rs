@@ -73,7 +73,7 @@ impl Wechat {
             None => {
                 // Before the notice is finished, so that its next attempt repeats this if the node dies.
                 if !notice.out_refund_no.is_empty() {
-                    self.mark_answered(&context(), &notice.mch_id, &[&notice.out_refund_no])
+                    self.mark_answered(&context(), &notice.mch_id, &[&notice.out_refund_no], None)
                         .await;
                 }
                 let answer = result

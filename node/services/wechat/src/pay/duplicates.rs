@@ -2,11 +2,13 @@
 //!
 //! A request is stored as unanswered before it is sent. It stays so until the app gets the refund in a result or accepts its
 //! notice; a lookup does not change that. An interrupted request therefore errs towards a refusal. A restore makes the later refunds
-//! unanswered again.
+//! unanswered again. For the other calls of its function that had already arrived, a refund stays unanswered to their end.
 
 use std::time::Duration;
 
 use bson::doc;
+use yunbase_base::clock::now_ms;
+use yunbase_base::functions::keys::FunctionKeys;
 
 use super::arguments::Arguments;
 use super::client::Client;
@@ -29,7 +31,51 @@ pub(super) struct Unanswered {
     is_made: bool,
 }
 
+/// A call of a function that asks for a refund. Two of one function that overlap may be a double tap, also if one waits for the other.
+pub(super) struct Tap {
+    function: String,
+    /// Tells the call from others. A client can choose the request id, but not this.
+    call: String,
+    arrived_at_ms: i64,
+}
+
 impl Wechat {
+    /// The call that has the key `key_id`.
+    pub(super) fn tap_of(&self, key_id: &str) -> Option<Tap> {
+        let holder = FunctionKeys::of_cluster(self.map.clone()).holder_of(key_id)?;
+        Some(Tap {
+            function: holder.function,
+            call: blake3::hash(key_id.as_bytes()).to_hex()[..16].to_owned(),
+            arrived_at_ms: holder.issued_at_ms?,
+        })
+    }
+
+    /// An equal refund that another call of the same function has made since `tap` arrived.
+    pub(super) async fn find_simultaneous(
+        &self,
+        context: &Context,
+        key: &OrderKey,
+        arguments: &Arguments,
+        tap: &Tap,
+    ) -> Result<Option<Unanswered>> {
+        let filter = doc! {
+            "mch_id": &key.mch_id,
+            "fen": key.fen,
+            "made.function": &tap.function,
+            "made.call": { "$ne": &tap.call },
+            "made.at_ms": { "$gt": tap.arrived_at_ms },
+        };
+        let out_trade_no = arguments.text("out_trade_no")?;
+        let transaction_id = arguments.text("transaction_id")?;
+        let numbers = (out_trade_no.as_deref(), transaction_id.as_deref());
+        let mut others = (self.find_refunds(context, numbers, filter).await?).into_iter();
+        let other = others.find(|other| other.out_refund_no != key.number);
+        Ok(other.map(|other| Unanswered {
+            number: other.out_refund_no,
+            is_made: true,
+        }))
+    }
+
     /// The unanswered refunds of the same order and amount, of which the refund `key` could be a duplicate.
     pub(super) async fn unanswered_like(
         &self,
@@ -113,13 +159,23 @@ impl Wechat {
     }
 
     /// Records that the app has the outcome of the refunds `numbers`. A failure is only logged, because the app must still
-    /// get that outcome.
-    pub(super) async fn mark_answered(&self, context: &Context, mch_id: &str, numbers: &[&str]) {
+    /// get that outcome. `made_by` is the call whose request has just succeeded.
+    pub(super) async fn mark_answered(
+        &self,
+        context: &Context,
+        mch_id: &str,
+        numbers: &[&str],
+        made_by: Option<&Tap>,
+    ) {
         let ids: Vec<String> = (numbers.iter())
             .map(|number| RefundNumbers::id(mch_id, number))
             .collect();
         let filter = doc! { "_id": { "$in": ids }, "unanswered_at_ms": { "$exists": true } };
-        let update = doc! { "$unset": { "unanswered_at_ms": "" } };
+        let mut update = doc! { "$unset": { "unanswered_at_ms": "" } };
+        if let Some(Tap { function, call, .. }) = made_by {
+            let made = doc! { "function": function, "call": call, "at_ms": now_ms() };
+            update.insert("$set", doc! { "made": made });
+        }
         let refunds = self.collection(context, REFUNDS);
         if let Err(error) = refunds.update_all(filter, update).await {
             tracing::warn!(env = context.env, ?numbers, %error, "failed to mark refunds as answered");
@@ -132,7 +188,7 @@ impl Unanswered {
         let (earlier, number, fen) = (&self.number, &key.number, key.fen);
         let outcome = match self.is_made {
             true => {
-                "was made, but the app has not received its result, or has lost it in a restore"
+                "was made, and the app may not know that: a simultaneous call made it, its result did not arrive, or a restore lost it"
             }
             false => "is in progress or still has an unknown outcome",
         };

@@ -89,6 +89,11 @@ impl Wechat {
         // Stored first, because a function is most likely to query a refund whose response was lost.
         let created_ms = self.record_request(context, &key, arguments).await?;
         *blocker = Box::pin(self.find_concurrent(context, &key, arguments, &known)).await?;
+        let tap = call.and_then(|key_id| self.tap_of(key_id));
+        // A repeated number pays nothing.
+        if let (None, Some(tap), Some(_)) = (&*blocker, &tap, created_ms) {
+            *blocker = Box::pin(self.find_simultaneous(context, &key, arguments, tap)).await?;
+        }
         let reply = match &*blocker {
             Some(other) => Err(other.refusal(&key)),
             None => Box::pin(request_refund(client, &body, context.deadline)).await?,
@@ -114,7 +119,7 @@ impl Wechat {
             tracing::warn!(env = context.env, refund = RefundNumbers::id_of(&key), %error, "failed to record the numbers of a refund");
         }
         if reply.is_ok() {
-            self.mark_answered(context, &key.mch_id, &[&key.number])
+            self.mark_answered(context, &key.mch_id, &[&key.number], tap.as_ref())
                 .await;
         }
         Ok(reply.map(|refund| results::refund(&refund)))
@@ -321,7 +326,7 @@ impl Wechat {
         let numbers: Vec<&str> = (page.iter())
             .filter_map(|refund| refund["out_refund_no"].as_str())
             .collect();
-        self.mark_answered(context, &client.merchant.mch_id, &numbers)
+        self.mark_answered(context, &client.merchant.mch_id, &numbers, None)
             .await;
         results::refund_list(page, total)
     }
