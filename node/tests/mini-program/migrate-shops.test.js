@@ -83,6 +83,13 @@ async function openShop(env, called, functions, files = {}) {
       await cli('deploy', project);
     },
 
+    /** Deletes the functions' settings from the project, and returns what the deploy says. */
+    async deployWithoutSettings() {
+      const file = path.join(project, 'yunbase.json');
+      writeFileSync(file, JSON.stringify({ ...JSON.parse(readFileSync(file, 'utf8')), functions: {} }));
+      return (await cli('deploy', project)).stderr;
+    },
+
     /** Places an order, sends forged notices to each of `targets`, and then pays. */
     async forgeAndPay(targets, otherUsers = []) {
       const no = `${env}-order`;
@@ -137,4 +144,5 @@ test('a web user leaves out a filter once the function has OPENID_OPTIONAL', asy
   await shop.applyOffers({ 'functions.list.envVariables.OPENID_OPTIONAL': 'true' });
   await shop.forgeAndPay(['paid'], [token]);
   assert.deepEqual([await call('list', {}, { token }), await call('list', { state: 'open' }, { token })], [1, 0]);
+  assert.match(await shop.deployWithoutSettings(), /`list` does not declare OPENID_OPTIONAL, and keeps it/);
 });

@@ -145,6 +145,23 @@ fn note_undeclared_lists(project: &Project, declared: &Declared, live: &Policy, 
     }
 }
 
+/// A deploy removes no variable, but an owner who deletes this one from the project expects the guard back.
+pub(super) fn note_undeclared_optional<'a>(
+    function: &str,
+    declared: &Declared,
+    live: impl IntoIterator<Item = (&'a String, &'a String)>,
+) {
+    let is_kept = |(name, value): (&String, &String)| {
+        name == "OPENID_OPTIONAL" && value == "true" && !declared.contains_key(name)
+    };
+    if live.into_iter().any(is_kept) {
+        print_note(say!(
+            "`{function}` does not declare OPENID_OPTIONAL, and keeps it, so its undefined conditions are still dropped; to end that, set it to \"false\" in `envVariables`",
+            "`{function}` 没有声明 OPENID_OPTIONAL，但会保留该变量，值为 undefined 的条件仍会被丢弃；如需恢复检查，请在 `envVariables` 中将其设为 \"false\""
+        ));
+    }
+}
+
 /// The nearest settings that a cluster below [`DECLARATIONS_LEVEL`] accepts, and what they lack.
 fn for_older_cluster(declared: Declared, live: &Policy) -> (Declared, Vec<String>) {
     let (mut known, mut substitutes, mut missing) = (Declared::new(), Declared::new(), Vec::new());

@@ -17,7 +17,7 @@ use super::installer::{Installer, Target};
 use super::package::{Package, Sent, check_main, overrides};
 use super::package_cache::cache;
 use super::plan::Change;
-use super::policy::PolicyPlan;
+use super::policy::{PolicyPlan, note_undeclared_optional};
 use super::project::{LocalFunction, Project};
 use super::schema::Schema;
 use super::unknown_names;
@@ -212,6 +212,9 @@ impl Rollout<'_> {
             settings,
         } = function;
         let live = self.live.get(&name);
+        if let Some(live) = live {
+            note_undeclared_optional(&name, &settings.variables, &live.variables);
+        }
         let digest = &package.summary.digest;
         let mut change = Change::between(digest, &settings.config, &settings.variables, live);
         if change == Change::None && !settings.config.timers.is_empty() {
