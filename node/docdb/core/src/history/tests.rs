@@ -441,7 +441,7 @@ fn the_budget_spares_small_histories_and_the_source_of_an_undo() {
     shop.set(3, 0, &text("c"));
     shop.undo(&undo_of(3)).unwrap();
     shop.trim(false);
-    assert_eq!(shop.changes_of(0).len(), 5);
+    assert_eq!(shop.operations(COLLECTION, first(9)).len(), 5);
 
     shop.fixture.create("small");
     let (collection, documents) = ("small".into(), vec![raw(&doc! { "_id": 1 })]);
@@ -452,7 +452,7 @@ fn the_budget_spares_small_histories_and_the_source_of_an_undo() {
     shop.write(9, small).unwrap();
     shop.set(4, 0, &text("d"));
     shop.trim(false);
-    assert_eq!(shop.changes_of(0).len(), 3);
+    assert_eq!(shop.operations(COLLECTION, first(9)).len(), 3);
     shop.trim(true);
     assert_eq!(shop.changes_of(0), []);
     assert_eq!(shop.operations("small", first(9)).len(), 1);

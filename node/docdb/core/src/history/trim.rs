@@ -17,6 +17,8 @@ use crate::read::Snapshot;
 
 /// Batches that one step deletes at most. Each costs a seek.
 const STEP_BATCHES_MAX: usize = 500;
+/// A step also ends after this many bytes, so that large documents do not take a history far below the budget.
+const STEP_BYTES: u64 = HISTORY_BYTES_MAX / 256;
 /// Steps that one look proposes at most.
 const STEPS_MAX: usize = 16;
 /// A short disk clears only histories of this size. Smaller ones would free nothing that matters.
@@ -76,8 +78,9 @@ pub(super) fn oldest(draft: &mut Draft<'_>, id: CollectionId, before_ms: i64) ->
     let Some(mut header) = Header::in_draft(draft, id)? else {
         return Ok(());
     };
-    let (first, mut operations) = (header.first, Vec::new());
+    let (first, mut freed_bytes, mut operations) = (header.first, 0, Vec::new());
     while operations.len() < STEP_BATCHES_MAX
+        && freed_bytes < STEP_BYTES
         && header.first - first < INDEX_STEP_DOCUMENTS_MAX as u64
         && let Some(operation) = draft.get(FAMILY, &layout::moment(id, header.first))?
     {
@@ -97,6 +100,7 @@ pub(super) fn oldest(draft: &mut Draft<'_>, id: CollectionId, before_ms: i64) ->
         header.since_ms = header.since_ms.max(batch.at_ms + 1);
         let bytes = header.bytes_of(batch.origin);
         *bytes = bytes.saturating_sub(batch.bytes);
+        freed_bytes += batch.bytes;
         operations.push(operation);
     }
     operations.dedup();
