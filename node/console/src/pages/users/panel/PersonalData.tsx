@@ -95,7 +95,9 @@ function Erase({ user, onClose, onDone }: { user: EndUser; onClose: () => void; 
     { timeoutMs: TIMEOUT_MS },
   );
   // A kept document still names the user in its other fields.
-  const withKept = useCall('PersonalData/EraseUser', keep.length > 0 ? { env, user: user.uid, keep, dryRun: true } : undefined, { timeoutMs: TIMEOUT_MS });
+  const withKept = useCall('PersonalData/EraseUser', keep.length > 0 ? { env, user: user.uid, keep, dryRun: true } : undefined, {
+    timeoutMs: TIMEOUT_MS,
+  });
   const erase = useChange(() => call('PersonalData/EraseUser', { env, user: user.uid, keep }, { timeoutMs: TIMEOUT_MS }), {
     refreshes: ['Auth/ListUsers', 'Audit/ReadAudit'],
     onDone: ({ silentNodes }) => {

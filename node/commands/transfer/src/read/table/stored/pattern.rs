@@ -27,7 +27,7 @@ pub(super) struct Pattern {
 
 /// How a cell relates to the pattern of its field.
 pub(super) enum Fit {
-    /// It has the pattern, or is no date or time.
+    /// It has the pattern, or is neither a date, a time nor a number.
     AsTyped,
     /// This is the same date or time in the pattern.
     Respelled(String),
@@ -82,7 +82,9 @@ impl Pattern {
 
     pub(super) fn fit(&self, text: &str, order: Option<DateOrder>) -> Fit {
         let Some(own) = Self::of(text) else {
-            return Fit::AsTyped;
+            // A date cell that has lost its format shows a number.
+            let is_number = text.parse().is_ok_and(f64::is_finite);
+            return if is_number { Fit::Misfit } else { Fit::AsTyped };
         };
         let readings = moment::readings(text, order);
         let is_clear = readings.windows(2).all(|pair| pair[0] == pair[1]) && !own.is_ratio();

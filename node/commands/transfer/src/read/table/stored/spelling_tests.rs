@@ -106,7 +106,14 @@ fn a_date_or_time_takes_the_pattern_of_its_field() {
     assert_eq!(added.notes(), ["rows_matched", "cells_respelled"]);
     let declared = replaced("day\n2026/3/8\n", &days, "--types day:string");
     assert_eq!(declared, [doc! {"day": "2026/3/8"}]);
-    for text in ["3月8日", "3/8/2026", "2026/3/8 9:30", "2026/3", "9:30"] {
+    for text in [
+        "3月8日",
+        "3/8/2026",
+        "2026/3/8 9:30",
+        "2026/3",
+        "9:30",
+        "46089",
+    ] {
         let named = import(format!("day\n{text}\n"), &days, Existing::Keep, "").unwrap();
         assert_eq!(named.documents(), [doc! {"day": text}]);
         assert_noted(&named, &format!("line 2: column \"day\" has \"{text}\""));

@@ -85,7 +85,12 @@ export async function writeRows(
   return result;
 }
 
-async function writeEach(target: Target, ready: readonly Ready[], isKnown: (one: Ready) => boolean, result: Written): Promise<void> {
+async function writeEach(
+  target: Target,
+  ready: readonly Ready[],
+  isKnown: (one: Ready) => boolean,
+  result: Written,
+): Promise<void> {
   await inTurns(ready, async (one) => {
     try {
       result[await writeOne(target, one, isKnown(one))] += 1;
