@@ -722,6 +722,26 @@ export interface DamagedBackup {
   problem: string;
 }
 
+export interface DeadLetter {
+  id: string;
+  function: string;
+  trigger: string;
+  collection: string;
+  /** `insert`, `update` or `delete`; `write` if a restore cannot tell the first two apart; `lost` for a gap in the change log. */
+  operation: string;
+  /** The `_id` of the document, as Extended JSON; empty for a gap. */
+  documentId: string;
+  /** The event, as JSON. */
+  event: string;
+  /** Why the last call failed, or why there was none. */
+  error: string;
+  attempts: number;
+  /** When the letter was stored, in milliseconds since 1970. */
+  createdAtMs: number;
+  /** False for a gap and for the letters of a restore, which lack the documents that the function expects. */
+  retryable: boolean;
+}
+
 export interface DefineCollectionRequest {
   restore?: RestoreId | undefined;
   collection?: string | undefined;
@@ -1005,6 +1025,17 @@ export interface DigestResponse {
   replicas: ReplicaDigest[];
 }
 
+export interface DiscardDeadLettersRequest {
+  env?: string | undefined;
+  /** 1 to 100. */
+  ids?: string[] | undefined;
+}
+
+export interface DiscardDeadLettersResponse {
+  /** How many of them existed. */
+  discarded: number;
+}
+
 export interface DiscardPayNoticeRequest {
   env?: string | undefined;
   id?: string | undefined;
@@ -1170,14 +1201,6 @@ export interface EraseUserResponse {
   wasDisabled: boolean;
 }
 
-export interface UserMentions {
-  collection: string;
-  documents: number;
-  isCounted: boolean;
-  fields: string[];
-  filter: string;
-}
-
 export interface ErasedCollection {
   collection: string;
   /** Whether this is a dropped collection that can still be brought back. */
@@ -1246,6 +1269,7 @@ export interface ExportUserResponse {
   documents: string[];
   /** Empty after the last page, which may have no documents. */
   next: string;
+  /** On the first page: the documents that name the user but are not exported. */
   mentions: UserMentions[];
 }
 
@@ -1783,6 +1807,40 @@ export interface GroupStatus {
   environments: string[];
 }
 
+export interface HistoryChange {
+  operation: string;
+  origin: string;
+  onBehalf: string;
+  atMs: number;
+  /** `insert`, `update` or `remove`. */
+  kind: string;
+  /** The changed fields as they were, or the removed document. An insert has neither. */
+  before?: BsonDocument | undefined;
+  /** The changed fields as they became. */
+  after?: BsonDocument | undefined;
+  /** An undo has reverted it, or some of its fields. */
+  isUndone: boolean;
+}
+
+/** All changes of one bulk write, import, call of a function or undo in one collection. */
+export interface HistoryOperation {
+  /** 16 hexadecimal digits. */
+  id: string;
+  /** `operator:NAME`, `key:ID`, `function:NAME`, `user:UID`, `ttl`, `erasure`, `undo` or `system`. */
+  origin: string;
+  /** The user of a function's call, or who asked for an undo, in the same form. */
+  onBehalf: string;
+  firstMs: number;
+  lastMs: number;
+  inserted: number;
+  updated: number;
+  removed: number;
+  /** The first 64 fields that it updated. */
+  fields: string[];
+  /** Its earliest changes may be beyond the reach, so it cannot be undone. */
+  isPartial: boolean;
+}
+
 export interface IndexField {
   path?: string | undefined;
   descending?: boolean | undefined;
@@ -1922,6 +1980,24 @@ export interface ListCodeSendersResponse {
 
 export type ListCollections = Record<string, never>;
 
+export interface ListDeadLettersRequest {
+  env?: string | undefined;
+  /** Empty = all functions. */
+  function?: string | undefined;
+  /** `next` of the previous page. */
+  after?: string | undefined;
+  /** 0 = 100, which is also the maximum. */
+  limit?: number | undefined;
+}
+
+export interface ListDeadLettersResponse {
+  letters: DeadLetter[];
+  /** Empty on the last page. */
+  next: string;
+  /** The number of letters on all pages. Set only on the first. */
+  total: number;
+}
+
 export type ListDeletedEnvironmentsRequest = Record<string, never>;
 
 export interface ListDeletedEnvironmentsResponse {
@@ -1942,6 +2018,24 @@ export interface ListDeletedResponse {
   files: DeletedFile[];
   /** Empty = this is the last page. */
   next: string;
+}
+
+export interface ListDocumentChangesRequest {
+  env?: string | undefined;
+  collection?: string | undefined;
+  /** `{"_id": ...}` */
+  document?: BsonDocument | undefined;
+  /** At most 1,000. 0 = 20. */
+  limit?: number | undefined;
+  /** The `next` of the previous page. */
+  after?: string | undefined;
+}
+
+export interface ListDocumentChangesResponse {
+  changes: HistoryChange[];
+  /** Empty on the last page. */
+  next: string;
+  reachMs: number;
 }
 
 export type ListDrillsRequest = Record<string, never>;
@@ -2094,6 +2188,28 @@ export type ListOpenRestoresRequest = Record<string, never>;
 
 export interface ListOpenRestoresResponse {
   restores: OpenRestoreInfo[];
+}
+
+export interface ListOperationsRequest {
+  env?: string | undefined;
+  collection?: string | undefined;
+  /** An origin such as `function:pay`, or a kind such as `function`. Empty = all. */
+  origin?: string | undefined;
+  /** Only operations that updated this field. */
+  field?: string | undefined;
+  /** Only operations that wrote in this period. 0 = no bound. */
+  sinceMs?: number | undefined;
+  untilMs?: number | undefined;
+  /** Those with the most changes come first, instead of the newest. */
+  largest?: boolean | undefined;
+  /** At most 1,000. 0 = 20. */
+  limit?: number | undefined;
+}
+
+export interface ListOperationsResponse {
+  operations: HistoryOperation[];
+  /** The history has every change from this time on. */
+  reachMs: number;
 }
 
 /** Empty `name` = the caller. */
@@ -2552,6 +2668,19 @@ export interface PayStatus {
 export interface PendingFiles {
   env: string;
   bytes: number;
+}
+
+export interface PlanFunctionRollbackRequest {
+  env?: string | undefined;
+  name?: string | undefined;
+  /** 0 = the version that was live when the live one was deployed. */
+  number?: number | undefined;
+}
+
+export interface PlanSiteRollbackRequest {
+  env?: string | undefined;
+  /** 0 = the version that was live when the live one was deployed. */
+  number?: number | undefined;
 }
 
 export interface Policy {
@@ -3069,11 +3198,12 @@ export interface RestoreNote {
   /**
    * `damaged_backup`, `other_history`, `other_timeline`, `returning_users`, `old_credentials`, `policy`, `payments`, `rules`,
    * `timers`, `expiry`, `outside_calls`, `unhandled_changes`, `merged`, `replaced_secrets`, `not_backed_up`, `revoked_keys`,
-   * `unread_erasures` or `pending_files`.
+   * `unread_erasures`, `pending_files`, `open_orders`, `later_refunds`, `repeated_writes` and others. A difference in settings has a
+   * sort and `_added`, `_removed` or `_changed`, such as `indexes_removed`.
    */
   kind: string;
   text: string;
-  /** The backups, timelines, users, settings or collections that it concerns; at most 20 of `count`. */
+  /** The backups, timelines, users, settings or collections that it concerns; at most 20 of `count`, or 2,000 settings or payments. */
   subjects: string[];
   count: number;
 }
@@ -3103,6 +3233,18 @@ export interface RestoredDocument {
  * * `SAME_SEQUENCE`: The request may have taken effect; only a retry with the same session and sequence determines the outcome.
  */
 export type Retry = 'NEVER' | 'SAFE' | 'SAME_SEQUENCE';
+
+export interface RetryDeadLetterRequest {
+  env?: string | undefined;
+  id?: string | undefined;
+}
+
+export interface RetryDeadLetterResponse {
+  /** False if no letter has this id. */
+  found: boolean;
+  /** Why the call failed; empty if it succeeded. */
+  error: string;
+}
 
 export interface RetryPayNoticeRequest {
   env?: string | undefined;
@@ -3158,6 +3300,17 @@ export interface RoleInput {
   env?: string | undefined;
 }
 
+export interface RollbackDifference {
+  /** `code`, `setting`, `timer`, `trigger`, `path`, `file` or `variable`. */
+  kind: string;
+  /** Empty for `code`. */
+  name: string;
+  /** The present value; absent if there is none. */
+  live?: string | undefined;
+  /** The value in the other version; absent if there is none. */
+  target?: string | undefined;
+}
+
 export interface RollbackFunctionRequest {
   env?: string | undefined;
   name?: string | undefined;
@@ -3167,6 +3320,20 @@ export interface RollbackFunctionRequest {
 
 export interface RollbackFunctionResponse {
   function?: FunctionInfo | undefined;
+}
+
+export interface RollbackPlan {
+  /** The number of the live version. */
+  live: number;
+  /** The number of the version that would replace it. */
+  number: number;
+  changes: RollbackDifference[];
+  /** Changed files of a site that are not listed. At most 100 are. */
+  omittedFiles: number;
+  /** The variables of a function that had other values when that version was last live. A rollback does not change them. */
+  keptVariables: RollbackDifference[];
+  /** The function has variables, and an earlier release did not record those of that version. */
+  variablesUnknown: boolean;
 }
 
 export interface RollbackSiteRequest {
@@ -3978,6 +4145,77 @@ export interface TryRulesResponse {
   parts: RulePart[];
 }
 
+export interface UndoConflict {
+  /** `{"_id": ...}` */
+  document?: BsonDocument | undefined;
+  /** `changed`, `removed` or `recreated` by another write; `duplicate` in a unique index; `refused` by the schema or a limit; `too_many` changes. */
+  reason: string;
+  /** The first field in conflict, if known. */
+  field: string;
+  /** Its values, if they are known and short: `before` the change, as `written` by it, and `current`. A missing field has no member. */
+  values?: BsonDocument | undefined;
+}
+
+export interface UndoRequest {
+  env?: string | undefined;
+  collection?: string | undefined;
+  /** At most 100 ids. Give these, or `origin` and `since_ms`. */
+  operations?: string[] | undefined;
+  origin?: string | undefined;
+  sinceMs?: number | undefined;
+  /** 0 = now. To undo exactly what was previewed, pass the preview's `until_ms`. */
+  untilMs?: number | undefined;
+  /** Only these fields of updates. */
+  fields?: string[] | undefined;
+  /** Only documents that match now, or did when they were removed. */
+  filter?: BsonDocument | undefined;
+  /** Also removes the documents that the changes inserted. */
+  removeInserted?: boolean | undefined;
+  /** These numbers keep what other writes have added or subtracted since. */
+  counters?: string[] | undefined;
+  /** Puts back fields that other writes have changed since, instead of reporting conflicts. */
+  overwrite?: boolean | undefined;
+  /** `run` or `skip`: whether change triggers see the undo. Required if the collection has one, except in a dry run. */
+  triggers?: string | undefined;
+  dryRun?: boolean | undefined;
+  /** The `next` of the previous response. */
+  after?: string | undefined;
+}
+
+/** Counts are documents, in this part only. */
+export interface UndoResponse {
+  /** Their fields get their earlier values. */
+  reverted: number;
+  /** They were removed, and are added again. */
+  restored: number;
+  /** They were inserted, and are removed. */
+  removed: number;
+  /** They already are as the undo would leave them, or were undone before. */
+  unchanged: number;
+  /** They were inserted, and stay. */
+  kept: number;
+  /** They stay as they are. A dry run does not find `duplicate` and `refused`. */
+  conflicts: UndoConflict[];
+  /** Each change trigger of the collection. */
+  triggers: UndoTrigger[];
+  /** In the first part: other collections that the selected operations changed, which need an undo of their own. */
+  otherCollections: string[];
+  /** The id of the undo itself. */
+  operation: string;
+  /** Empty after the last part. */
+  next: string;
+  reachMs: number;
+  /** The end of the selected period. */
+  untilMs: number;
+}
+
+export interface UndoTrigger {
+  function: string;
+  name: string;
+  /** How often it runs, unless triggers are skipped. */
+  runs: number;
+}
+
 export interface UnlinkWechatRequest {
   /** Empty = the caller. */
   name?: string | undefined;
@@ -4040,6 +4278,21 @@ export interface UserContact {
   uid: string;
   email: string;
   phone: string;
+}
+
+/**
+ * The documents of one collection that have the user's openid in a field that is known to hold openids: `openid`, `openId`, a
+ * list in `_openid`, or a field that the collection's rules compare with `auth.openid`.
+ */
+export interface UserMentions {
+  collection: string;
+  documents: number;
+  /** False if the collection was too large to search; `documents` is then 0. */
+  isCounted: boolean;
+  /** The fields that were searched. */
+  fields: string[];
+  /** The query that finds the documents, as JSON. */
+  filter: string;
 }
 
 /**
@@ -4341,6 +4594,15 @@ export interface Methods {
   'CodeSenders/TestCodeSender': { request: TestCodeSenderRequest; answer: CodeSenderResponse };
   /** Sends a single request. For callers that make few requests. */
   'Data/Execute': { request: Request; answer: Response };
+  /** Lists dead letters, oldest first. Needs `data.read`. */
+  'DeadLetters/ListDeadLetters': { request: ListDeadLettersRequest; answer: ListDeadLettersResponse };
+  /**
+   * Calls the live version of the function with the stored event, and waits for it. The letter is removed if the call
+   * succeeds. Concurrent requests, and the repetition of an interrupted one, share one call. Needs `data.write`.
+   */
+  'DeadLetters/RetryDeadLetter': { request: RetryDeadLetterRequest; answer: RetryDeadLetterResponse };
+  /** Removes dead letters without calling their functions. Needs `data.write`. */
+  'DeadLetters/DiscardDeadLetters': { request: DiscardDeadLettersRequest; answer: DiscardDeadLettersResponse };
   /** Lists the dropped collections of an environment, newest first. */
   'Deletions/ListDroppedCollections': { request: ListDroppedCollectionsRequest; answer: ListDroppedCollectionsResponse };
   /** Restores a dropped collection with its documents, indexes, rules and schema. */
@@ -4378,6 +4640,11 @@ export interface Methods {
   'Forms/RemoveFormRow': { request: FormRowRequest; answer: FormResponse };
   /** Returns the picture that a field of a document refers to. */
   'Forms/ReadFormImage': { request: FormRowRequest; answer: FormImage };
+  /**
+   * Compares the live version with the one that `Functions.Rollback` would make live. Needs `schema.view`, and `data.read`
+   * to compare variables.
+   */
+  'FunctionRollbacks/PlanFunctionRollback': { request: PlanFunctionRollbackRequest; answer: RollbackPlan };
   /** Atomically makes new versions of several functions live. Returns when they are ready on every node that can run them. */
   'Functions/Deploy': { request: DeployFunctionsRequest; answer: DeployFunctionsResponse };
   'Functions/List': { request: ListFunctionsRequest; answer: ListFunctionsResponse };
@@ -4396,6 +4663,15 @@ export interface Methods {
   /** Sets variables and secrets without creating a new code version. Those not listed are unchanged. */
   'Functions/Configure': { request: ConfigureFunctionRequest; answer: ConfigureFunctionResponse };
   'Functions/Invoke': { request: InvokeFunctionRequest; answer: InvokeFunctionResponse };
+  /** Lists the operations that changed a collection. */
+  'History/ListOperations': { request: ListOperationsRequest; answer: ListOperationsResponse };
+  /** Lists the changes of one document, newest first. */
+  'History/ListDocumentChanges': { request: ListDocumentChangesRequest; answer: ListDocumentChangesResponse };
+  /**
+   * Previews or reverts a part of the selected changes. Repeat the request with `next` until that is empty, and add up the counts.
+   * A change is reverted at most once, so a failed request can be repeated.
+   */
+  'History/Undo': { request: UndoRequest; answer: UndoResponse };
   /** Returns metrics for a time range, at regular intervals. */
   'Insight/Series': { request: SeriesRequest; answer: SeriesResponse };
   /** Returns slow queries, grouped by query shape, most expensive first. */
@@ -4537,6 +4813,8 @@ export interface Methods {
    * `get()` in rules reads the environment's documents.
    */
   'Rules/Try': { request: TryRulesRequest; answer: TryRulesResponse };
+  /** Compares the live version with the one that `Sites.Rollback` would make live. Needs `schema.view`. */
+  'SiteRollbacks/PlanSiteRollback': { request: PlanSiteRollbackRequest; answer: RollbackPlan };
   /** Atomically makes a new version live on all nodes, and drops the oldest version if more than 10 exist. */
   'Sites/Deploy': { request: DeploySiteRequest; answer: DeploySiteResponse };
   /** Returns the site's URL and versions. Also succeeds if the environment has no site. */
