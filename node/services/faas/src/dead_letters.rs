@@ -7,8 +7,6 @@ mod service;
 
 use std::sync::Arc;
 
-use base64::Engine as _;
-use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use bson::{DateTime, Document, doc, rawdoc};
 use serde_json::Value;
 use yunbase_base::call::{Failure, ReadLevel, Retry};
@@ -24,6 +22,8 @@ pub(crate) use service::DeadLetterService;
 
 /// Letters in one request or response.
 const PAGE_MAX: usize = 100;
+/// Letters in one read. With the largest events, a page would exceed the size limit of a result.
+const READ_MAX: usize = 25;
 
 /// The dead letters of all environments.
 pub(crate) struct DeadLetters(pub(crate) Arc<Background>);
@@ -60,30 +60,61 @@ impl DeadLetters {
         after: &str,
         limit: usize,
     ) -> Result<ListDeadLettersResponse, Failure> {
-        let cursor = URL_SAFE_NO_PAD.decode(after);
-        let find = FindOp {
-            filter: raw(&of_function(function))?,
-            sort: rawdoc! { "at": 1 },
-            limit: Some(match limit {
-                1..PAGE_MAX => limit,
-                _ => PAGE_MAX,
-            } as u64),
-            after: cursor
-                .map_err(|_| refused("`after` must be the `next` of the previous page"))?,
-            ..FindOp::default()
+        let limit = match limit {
+            1..PAGE_MAX => limit,
+            _ => PAGE_MAX,
         };
-        let found = (self.0.store).find(scope, DEAD_LETTERS, find, ReadLevel::Linearizable);
-        let (documents, next) = found.await?;
-        let letters = documents.iter().map(|one| record(one).map(shown));
-        let letters = letters.collect::<Result<_, _>>()?;
+        let mut cursor = after.to_owned();
+        let mut letters: Vec<yunbase_proto::DeadLetter> = Vec::new();
+        loop {
+            let count = (limit - letters.len()).min(READ_MAX);
+            let read = self.read(scope, function, &cursor, count + 1).await?;
+            let has_more = read.len() > count;
+            letters.extend(read.into_iter().take(count).map(shown));
+            let last = letters.last().filter(|_| has_more);
+            cursor = last.map_or_else(String::new, |last| {
+                format!("{}/{}", last.created_at_ms, last.id)
+            });
+            if !has_more || letters.len() == limit {
+                break;
+            }
+        }
         Ok(ListDeadLettersResponse {
             letters,
-            next: URL_SAFE_NO_PAD.encode(next),
+            next: cursor,
             total: match after {
                 "" => self.count(scope, function).await?,
                 _ => 0,
             },
         })
+    }
+
+    /// The first `count` letters after `cursor`, which is empty or `{milliseconds}/{id}`.
+    async fn read(
+        &self,
+        scope: &Scope,
+        function: &str,
+        cursor: &str,
+        count: usize,
+    ) -> Result<Vec<DeadLetter>, Failure> {
+        let mut filter = of_function(function);
+        if !cursor.is_empty() {
+            let parts = cursor
+                .split_once('/')
+                .and_then(|(ms, id)| Some((ms.parse().ok()?, id)));
+            let (ms, id) =
+                parts.ok_or_else(|| refused("`after` must be the `next` of the previous page"))?;
+            let at = DateTime::from_millis(ms);
+            filter.extend(doc! { "at": { "$gte": at }, "$or": [{ "at": { "$gt": at } }, { "_id": { "$gt": id } }] });
+        }
+        let find = FindOp {
+            filter: raw(&filter)?,
+            sort: rawdoc! { "at": 1, "_id": 1 },
+            limit: Some(count as u64),
+            ..FindOp::default()
+        };
+        let found = (self.0.store).find(scope, DEAD_LETTERS, find, ReadLevel::Linearizable);
+        found.await?.0.iter().map(record).collect()
     }
 
     /// Fails, and counts no attempt, if the function could not be run or its outcome is unknown.

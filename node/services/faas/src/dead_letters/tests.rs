@@ -127,3 +127,29 @@ async fn a_gap_is_listed_but_never_given_to_the_function() {
     assert!(refusal.message.contains("discard"), "{refusal}");
     assert!(shop.functions.runs().is_empty());
 }
+
+#[tokio::test(start_paused = true)]
+async fn pages_of_the_largest_events_miss_no_letter_of_the_same_millisecond() {
+    let shop = Shop::new(0, false).await;
+    let ids: Vec<String> = (100..201)
+        .map(|number| format!("ship/t/{number}.0"))
+        .collect();
+    for id in &ids {
+        let letter = DeadLetter {
+            id: id.clone(),
+            function: "ship".to_owned(),
+            trigger: "t".to_owned(),
+            event: " ".repeat(yunbase_base::functions::limits::EVENT_BYTES_MAX),
+            message: String::new(),
+            attempts: 2,
+            at: DateTime::from_millis(crate::trigger_fixture::START_MS),
+        };
+        shop.bed.put(ENV, DEAD_LETTERS, id, &letter).await;
+    }
+    let (letters, scope) = (&shop.letters, &shop.scope);
+    let first = letters.list(scope, "", "", 0).await.unwrap();
+    let last = letters.list(scope, "", &first.next, 0).await.unwrap();
+    assert_eq!((first.letters.len(), &*last.next), (100, ""));
+    let listed = first.letters.into_iter().chain(last.letters);
+    assert_eq!(Vec::from_iter(listed.map(|letter| letter.id)), ids);
+}

@@ -58,10 +58,7 @@ fn target(site: &Site, to: Option<u64>) -> StorageResult<&Version> {
     let number = to.unwrap_or(replaced.unwrap_or(live - 1) as u64);
     let found = site.versions.iter().find(|one| one.number as u64 == number);
     found.ok_or_else(|| {
-        let which = match number {
-            0 => format!("before version {live}"),
-            number => number.to_string(),
-        };
+        let which = to.map_or(format!("before version {live}"), |to| to.to_string());
         not_found(format!(
             "the site has no version {which}; see `yunbase site versions`"
         ))
