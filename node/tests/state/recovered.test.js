@@ -142,6 +142,11 @@ class Owner {
       await add(`collections ${env}`, 'Data/Execute', { env, listCollections: {} });
       const { described } = listed[`collections ${env}`];
       described.documents = described.documents.filter(({ name }) => name !== SIGNING_KEYS);
+      // The audit log records the recovery, and the triggers get positions in the new change log.
+      for (const one of described.documents) {
+        if (one.name === '_sys.audit') delete one.count;
+        if (['_sys.audit', '_sys.function_changes'].includes(one.name)) delete one.size;
+      }
       listed[`goods ${env}`] = await this.site.documents('goods', env);
       // The recovery starts the triggers by removing the override.
       delete listed[`Policies/GetPolicy ${env}`].settings.find(({ name }) => name === 'triggers').overridden;
