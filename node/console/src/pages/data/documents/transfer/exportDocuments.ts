@@ -61,7 +61,7 @@ async function sourceOf({ env, find }: Chosen): Promise<{ name: string; created_
   const { documents } = await database(env).listCollections({});
   const described = documents.find(({ name }) => name === find.collection);
   const created = described && at(decode(described), 'createdAt');
-  return created?.type === 'date' ? { name: find.collection, created_ms: dateMs(created.text) } : undefined;
+  return created?.type === 'date' ? { name: String(find.collection), created_ms: dateMs(created.text) } : undefined;
 }
 
 /** A table with `columns`, or with the fields of all documents if there are none. */
