@@ -109,7 +109,7 @@ test('the settings say why a function does not share a worker, and why it is clo
   await fake(page, {
     ...answers,
     'Workers/ListSharing': ({ name = '' }) => ({
-      functions: [{ name, shared: false, reason: 'code', detail, closedAs: 'pay_callback' }],
+      functions: [{ name, shared: false, reason: 'code', detail, closedAs: 'pay_callback', callers: '', getsNotices: true }],
     }),
   });
   await asOperator(page);
@@ -120,8 +120,22 @@ test('the settings say why a function does not share a worker, and why it is clo
 });
 
 test('dead letters are retried in order and discarded', async ({ page }) => {
-  const common = { function: 'pay-order', trigger: 't', collection: 'orders', operation: 'update', event: '{}', error: 'it threw' };
-  const letter = (id: string, documentId: string) => ({ ...common, id, documentId, attempts: 2, createdAtMs: 1, retryable: true });
+  const common = {
+    function: 'pay-order',
+    trigger: 't',
+    collection: 'orders',
+    operation: 'update',
+    event: '{}',
+    error: 'it threw',
+  };
+  const letter = (id: string, documentId: string) => ({
+    ...common,
+    id,
+    documentId,
+    attempts: 2,
+    createdAtMs: 1,
+    retryable: true,
+  });
   let letters = [letter('a1', '"a"'), letter('b1', '"b"'), letter('a2', '"a"')];
   const retried: string[] = [];
   await fake(page, {

@@ -100,7 +100,9 @@ function DeadLetterList({ env, name = '', onClose }: DeadLettersProps & { onClos
       }
     >
       <Note>{t('deadLetters.hint')}</Note>
-      {data?.next && data.total > letters.length && <Note>{t('deadLetters.more', { shown: letters.length, total: data.total })}</Note>}
+      {data?.next && data.total > letters.length && (
+        <Note>{t('deadLetters.more', { shown: letters.length, total: data.total })}</Note>
+      )}
       {error && <ErrorNote error={error} onRetry={refetch} />}
       <Table
         label={t('deadLetters.title')}
@@ -127,7 +129,13 @@ function DeadLetterList({ env, name = '', onClose }: DeadLettersProps & { onClos
               whyNot={refusal ?? (letter.retryable ? undefined : t('deadLetters.notRetryable'))}
               onPress={() => retry.mutate([letter])}
             />
-            <IconButton small icon={Trash2} label={t('deadLetters.discard')} whyNot={refusal} onPress={() => setDiscarding([letter])} />
+            <IconButton
+              small
+              icon={Trash2}
+              label={t('deadLetters.discard')}
+              whyNot={refusal}
+              onPress={() => setDiscarding([letter])}
+            />
           </>
         )}
       />

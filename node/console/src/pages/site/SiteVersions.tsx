@@ -30,45 +30,55 @@ export function SiteVersions({ env, site: { live, versions }, refusal }: SiteVer
       onSuccess: () => notify(t('isLive', { number }), { label: t('common:undo'), onPress: () => change.mutate(live) }),
     });
   return (
-<>
-    <Table
-      label={t('versions')}
-      rows={versions}
-      rowKey={({ number }) => String(number)}
-      columns={[
-        {
-          id: 'number',
-          title: t('version'),
-          render: ({ number }) => (
-            <>
-              {number}{' '}
-              {number === live && (
-                <Badge tone="ok" hasDot>
-                  {t('live')}
-                </Badge>
-              )}
-            </>
-          ),
-        },
-        { id: 'when', title: t('common:created'), render: ({ createdAtMs }) => <RelativeTime ms={createdAtMs} /> },
-        { id: 'by', title: t('by'), isExtra: true, render: ({ createdBy }) => <Person by={createdBy} /> },
-        { id: 'files', title: t('files'), isNumber: true, isExtra: true, render: ({ files }) => format.number(files) },
-        { id: 'size', title: t('common:size'), isNumber: true, isExtra: true, render: ({ bytes }) => <Bytes value={bytes} /> },
-      ]}
-      actions={({ number }) =>
-        number !== live && (
-          <Button
-            small
-            whyNot={refusal}
-            isPending={change.isPending && change.variables === number}
-            onPress={() => setChosen(number)}
-          >
-            {t(number < live ? 'rollBack' : 'makeLive')}
-          </Button>
-        )
-      }
-    />
-{chosen !== undefined && <RollbackDialog env={env} number={chosen} onClose={() => setChosen(undefined)} onConfirm={() => { setChosen(undefined); makeLive(chosen); }} />}
-</>
+    <>
+      <Table
+        label={t('versions')}
+        rows={versions}
+        rowKey={({ number }) => String(number)}
+        columns={[
+          {
+            id: 'number',
+            title: t('version'),
+            render: ({ number }) => (
+              <>
+                {number}{' '}
+                {number === live && (
+                  <Badge tone="ok" hasDot>
+                    {t('live')}
+                  </Badge>
+                )}
+              </>
+            ),
+          },
+          { id: 'when', title: t('common:created'), render: ({ createdAtMs }) => <RelativeTime ms={createdAtMs} /> },
+          { id: 'by', title: t('by'), isExtra: true, render: ({ createdBy }) => <Person by={createdBy} /> },
+          { id: 'files', title: t('files'), isNumber: true, isExtra: true, render: ({ files }) => format.number(files) },
+          { id: 'size', title: t('common:size'), isNumber: true, isExtra: true, render: ({ bytes }) => <Bytes value={bytes} /> },
+        ]}
+        actions={({ number }) =>
+          number !== live && (
+            <Button
+              small
+              whyNot={refusal}
+              isPending={change.isPending && change.variables === number}
+              onPress={() => setChosen(number)}
+            >
+              {t(number < live ? 'rollBack' : 'makeLive')}
+            </Button>
+          )
+        }
+      />
+      {chosen !== undefined && (
+        <RollbackDialog
+          env={env}
+          number={chosen}
+          onClose={() => setChosen(undefined)}
+          onConfirm={() => {
+            setChosen(undefined);
+            makeLive(chosen);
+          }}
+        />
+      )}
+    </>
   );
 }

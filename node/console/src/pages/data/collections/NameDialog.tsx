@@ -87,7 +87,9 @@ export function NameDialog({ renamed, suggestion = '', onClose }: NameDialogProp
           hint={renamed === undefined ? t('createHint') : t('renameHint')}
         />
       </form>
-      {triggered.length > 0 && <Note tone="warn">{t('renameStopsTriggers', { names: triggered.map((one) => one.name).join(', ') })}</Note>}
+      {triggered.length > 0 && (
+        <Note tone="warn">{t('renameStopsTriggers', { names: triggered.map((one) => one.name).join(', ') })}</Note>
+      )}
       {save.error && <ErrorNote error={save.error} />}
     </Dialog>
   );
