@@ -55,7 +55,7 @@ const routes = () => SERVER.flatMap((folder) => filesIn(folder, '.rs')).flatMap(
 });
 
 /** The name of a span in a trace has the same form, but no client can request it. */
-const ACTION = /(?<!trace_denial\()"((?:auth|database|functions|storage|wx)\.[\w.]+)"/g;
+const ACTION = /(?<!trace_denial\(|action: )"((?:auth|database|functions|storage|wx)\.[\w.]+)"/g;
 /** The files that name the calls of a REST route, in a `match` over all of them. */
 const REST_FILES = { '/v1/database': ['rest/route.rs'], '/v1/storages': ['storage/rest.rs', 'storage/bucket/route.rs'] };
 
