@@ -58,6 +58,7 @@ test('a wrong price and stock are undone, and a later sale stays', async () => {
 
   assert.equal(refusal(...undo, '--yes').status, 5);
   assert.deepEqual(find('goods', { price: 1 }).map(({ _id }) => _id), ['g7']);
+  assert.match(refusal(...undo, '--counter', 'stok', '--overwrite', '--yes').stderr, /check the spelling/);
   const { reverted, unchanged, operation } = json(...undo, '--counter', 'stock', '--yes');
   assert.deepEqual([reverted, unchanged], [1, GOODS - 1]);
   assert.deepEqual(find('goods', { stock: { $ne: 50 } }), [{ _id: 'g1', price: 10, stock: 47, sold: 3 }, { _id: 'g7', price: 10, stock: 49, sold: 1 }]);

@@ -4148,7 +4148,7 @@ export interface TryRulesResponse {
 export interface UndoConflict {
   /** `{"_id": ...}` */
   document?: BsonDocument | undefined;
-  /** `changed`, `removed` or `recreated` by another write; `duplicate` in a unique index; `refused` by the schema or a limit; `too_many` changes. */
+  /** `changed`, `removed` or `recreated` by another write; `duplicate` in a unique index; `refused` by the schema or a limit; `too_many` changes; a `negative` counter; `erased` values; a field `enclosed` in an object that was written whole. */
   reason: string;
   /** The first field in conflict, if known. */
   field: string;

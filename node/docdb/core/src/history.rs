@@ -150,7 +150,7 @@ pub enum Step {
         /// Whether change triggers see its writes.
         runs_triggers: bool,
     },
-    /// Deletes the changes that [`Traces`] has found.
+    /// Empties the changes that [`Traces`] has found.
     Erase(Vec<Erased>),
     /// Deletes some of the oldest changes, as far as they were made before this time.
     Trim {
@@ -265,7 +265,7 @@ pub(crate) fn execute(
             let reverted = undo::apply(state, draft, place, &collection, candidates, &how)?;
             return Ok(reply(&reverted)?.into());
         }
-        Step::Erase(documents) => erasure::apply(draft, collection.id, documents),
+        Step::Erase(documents) => erasure::apply(draft, collection.id, documents)?,
         Step::Trim { before_ms } => trim::oldest(draft, collection.id, *before_ms)?,
         Step::Clear => trim::all(draft, collection.id, place.now_ms)?,
     }

@@ -22,7 +22,8 @@ pub enum Resolution {
     Report,
     /// The field gets the wanted value.
     Overwrite,
-    /// The edit's difference is added to the field. It is a conflict unless all three values are numbers.
+    /// The edit's difference is added to the field. It is a conflict unless all three values are numbers. As for `$inc`,
+    /// a field that `base` or `wanted` lacks is 0.
     Count,
 }
 
@@ -201,8 +202,9 @@ impl Merger<'_> {
 
 /// `wanted + (current - base)`. That order keeps a fraction exact where the others have changed the field by whole numbers.
 fn counted(base: Value<'_>, wanted: Value<'_>, current: Value<'_>) -> Option<RawBson> {
-    let others = arithmetic::combine(current?, base?, i64::checked_sub, |a, b| a - b)?;
-    arithmetic::add(wanted?, others.as_raw_bson_ref())
+    let [base, wanted] = [base, wanted].map(|value| value.unwrap_or(RawBsonRef::Int32(0)));
+    let others = arithmetic::combine(current?, base, i64::checked_sub, |a, b| a - b)?;
+    arithmetic::add(wanted, others.as_raw_bson_ref())
 }
 
 /// Whether both are missing, or compare as equal in a query. Clients rewrite a number in another type without changing it.

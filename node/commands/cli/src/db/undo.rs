@@ -3,7 +3,7 @@
 use clap::{Args, ValueEnum};
 use serde_json::{Value, json};
 use tonic::Code;
-use yunbase_proto::{UndoConflict, UndoRequest, UndoResponse, UndoTrigger};
+use yunbase_proto::{ListOperationsRequest, UndoConflict, UndoRequest, UndoResponse, UndoTrigger};
 
 use super::history::{decoded, encoded, print_reach};
 use crate::connection::Connection;
@@ -22,6 +22,28 @@ const CONFLICTS_SHOWN: usize = 20;
 const CONFLICTS_MAX: usize = 100_000;
 /// Connections that are tried for one part, as while a leader is elected.
 const ATTEMPTS: usize = 3;
+
+/// What helps with each reason of a conflict.
+const REMEDIES: [(&str, &str); 9] = [
+    (
+        "changed",
+        "add --counter FIELD for a number such as the stock, or --overwrite",
+    ),
+    (
+        "negative",
+        "if the counter was corrected by hand, name the other fields in --field, and otherwise add --overwrite",
+    ),
+    ("recreated", "add --overwrite to replace the new document"),
+    ("removed", "undo that removal first"),
+    (
+        "duplicate",
+        "change the document that has the unique value, and undo again",
+    ),
+    ("refused", "change the schema, and undo again"),
+    ("enclosed", "name the whole object in --field"),
+    ("erased", "correct the document by hand"),
+    ("too_many", "undo shorter periods, the latest first"),
+];
 
 #[derive(Debug, Clone, Copy, ValueEnum)]
 enum Triggers {
@@ -149,9 +171,15 @@ impl Total {
         let sum = &self.sum;
         print_reach(collection, sum.reach_ms);
         print_note(format_args!(
-            "the undo reverts {} documents, restores {} and removes {}; {} are in conflict and stay as they are",
+            "preview: {} documents to revert, {} to restore and {} to remove; {} in conflict",
             sum.reverted, sum.restored, sum.removed, self.conflicts
         ));
+        if sum.unchanged > 0 {
+            print_note(format_args!(
+                "{} documents are already right, or were undone before; if that undo was undone, undo the newest undo instead",
+                sum.unchanged
+            ));
+        }
         if sum.kept > 0 {
             print_note(format_args!(
                 "{} inserted documents stay; add --remove-inserted to remove them",
@@ -251,6 +279,27 @@ impl UndoArgs {
         })
     }
 
+    /// With `--overwrite`, a misspelled counter would lose the sales without a word.
+    async fn check_counters(&self, target: &Environment) -> Result<(), CliError> {
+        for field in &self.counter {
+            let request = ListOperationsRequest {
+                env: target.env.clone(),
+                collection: self.collection.clone(),
+                field: field.clone(),
+                limit: 1,
+                ..Default::default()
+            };
+            let mut connection = Connection::of_environment(target).await?;
+            if (connection.list_operations(request).await?.operations).is_empty() {
+                return Err(CliError::usage(format!(
+                    "no change in the history of {} updated `{field}`; check the spelling of --counter",
+                    self.collection
+                )));
+            }
+        }
+        Ok(())
+    }
+
     pub(super) async fn run(
         self,
         target: &Environment,
@@ -259,18 +308,19 @@ impl UndoArgs {
     ) -> Result<(), CliError> {
         let request = self.preview_request(&target.env)?;
         let preview = pass(target, request.clone(), None).await?;
+        self.check_counters(target).await?;
         preview.explain(&self.collection);
         if let Some(origin) = &self.origin {
             print_note(format_args!(
                 "what {origin} wrote in other collections needs an undo of its own"
             ));
         }
-        if dry_run {
-            return preview.print(output, true);
-        }
         if preview.documents() == 0 {
             let message = "no change matches the selection; see `yunbase db history`";
             return Err(CliError::new(Exit::NotFound, message));
+        }
+        if dry_run {
+            return preview.print(output, true);
         }
         let refuse = |message: &str| {
             preview.print(output, true)?;
@@ -303,16 +353,14 @@ impl UndoArgs {
         if done.conflicts == 0 {
             return Ok(());
         }
-        let has = |reason: &str| done.sum.conflicts.iter().any(|one| one.reason == reason);
-        let remedy = if has("changed") || has("recreated") {
-            "run the command again with --counter FIELD for a number such as the stock, or with --overwrite"
-        } else if has("duplicate") {
-            "free their unique values, and run the command again"
-        } else if has("too_many") {
-            "undo them in shorter periods, the latest first"
-        } else {
-            "correct them by hand"
+        let is_met = |(reason, _): &&(&str, &str)| {
+            (done.sum.conflicts.iter()).any(|one| one.reason == *reason)
         };
+        let remedies = REMEDIES.iter().filter(is_met);
+        let remedy: Vec<String> = remedies
+            .map(|(reason, what)| format!("{reason}: {what}"))
+            .collect();
+        let remedy = remedy.join("; ");
         Err(CliError::new(
             Exit::Conflict,
             format!(

@@ -1,10 +1,10 @@
 //! Removes a person from a history, after an erasure has removed or detached her documents.
 //!
-//! Each document that was hers then has a change by which it ceased to be. That change and all earlier ones are deleted, so a
+//! Each document that was hers then has a change by which it ceased to be. That change and all earlier ones are emptied, so a
 //! revision needs no owner of its own.
 
 use serde::{Deserialize, Serialize};
-use serde_bytes::ByteBuf;
+use serde_bytes::{ByteBuf, Bytes};
 
 use super::Kind;
 use super::layout::{self, FAMILY, Revision};
@@ -14,6 +14,7 @@ use crate::error::Result;
 use crate::keys::CollectionId;
 use crate::kv::{Direction, StorageResult};
 use crate::limits::{HISTORY_PAGE_RECORDS_MAX, INDEX_STEP_DOCUMENTS_MAX};
+use crate::query::EMPTY_DOCUMENT;
 use crate::read::Snapshot;
 
 /// Whose changes to find.
@@ -25,7 +26,7 @@ pub struct Person {
     pub owner_fields: Vec<String>,
 }
 
-/// Changes of one document that are to be deleted.
+/// Changes of one document that are to be emptied.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Erased {
     id: ByteBuf,
@@ -37,7 +38,7 @@ pub struct Erased {
 pub struct Traces {
     /// What to pass to [`Step::Erase`](super::Step::Erase).
     pub documents: Vec<Erased>,
-    /// Where to continue once they are deleted; empty after the last page.
+    /// Where to continue once they are emptied; empty after the last page.
     pub next: ByteBuf,
 }
 
@@ -76,10 +77,11 @@ pub(super) fn find(
             inverted.clone_into(&mut document);
             numbers.clear();
         }
-        if numbers.len() < INDEX_STEP_DOCUMENTS_MAX {
+        let revision = Revision::decode(cursor.value())?;
+        if !revision.is_erased && numbers.len() < INDEX_STEP_DOCUMENTS_MAX {
             numbers.push(layout::number_in(cursor.key())?);
         }
-        if person.loses(&Revision::decode(cursor.value())?)? {
+        if person.loses(&revision)? {
             found += numbers.len();
             let id = ByteBuf::from(layout::upright(&document));
             let numbers = std::mem::take(&mut numbers);
@@ -95,10 +97,27 @@ pub(super) fn find(
     Ok(traces)
 }
 
-pub(super) fn apply(draft: &mut Draft<'_>, collection: CollectionId, documents: &[Erased]) {
+pub(super) fn apply(
+    draft: &mut Draft<'_>,
+    collection: CollectionId,
+    documents: &[Erased],
+) -> StorageResult<()> {
+    let empty = Bytes::new(EMPTY_DOCUMENT);
     for Erased { id, numbers } in documents {
         for number in numbers {
-            draft.delete(FAMILY, layout::revision(collection, id, *number));
+            let key = layout::revision(collection, id, *number);
+            let Some(record) = draft.get(FAMILY, &key)? else {
+                continue;
+            };
+            let revision = Revision {
+                before: empty,
+                after: empty,
+                undone: Vec::new(),
+                is_erased: true,
+                ..Revision::decode(&record)?
+            };
+            draft.put(FAMILY, key, revision.encode()?);
         }
     }
+    Ok(())
 }

@@ -86,6 +86,8 @@ pub(super) struct Revision<'a> {
     /// The fields that an undo has put back.
     #[serde(borrow)]
     pub(super) undone: Vec<&'a str>,
+    /// An erasure has emptied `before` and `after`. The rest stays, so that an undo can say what it lacks.
+    pub(super) is_erased: bool,
 }
 
 impl Header {

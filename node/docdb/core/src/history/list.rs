@@ -291,6 +291,10 @@ pub(super) fn document(
             break;
         }
         let revision = Revision::decode(cursor.value())?;
+        // All earlier ones are erased too.
+        if revision.is_erased {
+            break;
+        }
         let (before, after) = revision.parts()?;
         page.changes.push(DocumentChange {
             number: layout::number_in(cursor.key())?,

@@ -12,7 +12,7 @@ use serde_bytes::ByteBuf;
 use super::layout::{self, FAMILY, Header, Revision, WHOLE};
 use super::list::{self, is_from};
 use super::parts::Parts;
-use super::revert::{Case, Conflict, Reason, Resolutions, remaining};
+use super::revert::{Case, Conflict, Reason, Resolutions, enclosing, remaining};
 use super::undo::Counts;
 use super::{Kind, UNDO};
 use crate::catalog::Collection;
@@ -117,7 +117,8 @@ struct Trail {
     numbers: Vec<u64>,
     changes: Vec<(Kind, Parts)>,
     bytes: usize,
-    is_too_long: bool,
+    /// Why the document cannot be reverted whatever its values are, and the field if there is one.
+    obstacle: Option<(Reason, String)>,
     others: BTreeSet<String>,
     /// The operation that inserted the document, if that insert is selected but stays.
     kept_insert: Option<u64>,
@@ -144,8 +145,17 @@ impl Undo {
 impl Trail {
     fn add(&mut self, undo: &Undo, number: u64, record: &[u8]) -> Result<()> {
         let revision = Revision::decode(record)?;
+        if revision.is_erased {
+            if undo.selects(&revision) && revision.kind == Kind::Update {
+                self.obstacle = Some((Reason::Erased, String::new()));
+            }
+            return Ok(());
+        }
         if !undo.selects(&revision) || self.kept_insert == Some(revision.operation) {
             return self.add_other(&revision);
+        }
+        if let Some(object) = enclosing(&revision, &undo.fields)? {
+            self.obstacle = Some((Reason::Enclosed, object));
         }
         let parts = remaining(&revision, &undo.fields)?;
         if parts.fields.is_empty() {
@@ -163,9 +173,9 @@ impl Trail {
             return self.add_other(&revision);
         }
         self.bytes += record.len();
-        self.is_too_long |=
-            self.numbers.len() >= UNDO_CHANGES_MAX || self.bytes > UNDO_CHANGE_BYTES_MAX;
-        if !self.is_too_long {
+        if self.numbers.len() >= UNDO_CHANGES_MAX || self.bytes > UNDO_CHANGE_BYTES_MAX {
+            self.obstacle = Some((Reason::TooMany, String::new()));
+        } else {
             self.numbers.push(number);
             self.changes.push((revision.kind, parts));
         }
@@ -266,7 +276,7 @@ impl Planner<'_> {
     }
 
     fn decide(&mut self, inverted_id: &[u8], trail: Trail) -> Result<()> {
-        let has_changes = !trail.numbers.is_empty() || trail.is_too_long;
+        let has_changes = !trail.numbers.is_empty() || trail.obstacle.is_some();
         if !has_changes && trail.kept_insert.is_none() && !trail.has_undone {
             return Ok(());
         }
@@ -297,9 +307,14 @@ impl Planner<'_> {
             others: &others,
             resolutions: &self.undo.resolutions,
         };
-        let outcome = match trail.is_too_long {
-            true => Err(Conflict::new(&id, Reason::TooMany)),
-            false => case.outcome()?,
+        let outcome = match trail.obstacle {
+            // The erasure has removed the document too, so nothing is left to repair.
+            Some((Reason::Erased, _)) if current.is_none() => return Ok(()),
+            Some((reason, field)) => Err(Conflict {
+                field,
+                ..Conflict::new(&id, reason)
+            }),
+            None => case.outcome()?,
         };
         match outcome {
             Err(conflict) => self.plan.conflicts.push(conflict),
@@ -343,7 +358,7 @@ fn check_reach(
     let beyond = |what: String| {
         let since = bson::DateTime::from_millis(header.since_ms).try_to_rfc3339_string();
         Err(Error::invalid(format!(
-            "{what} the history of collection '{}', which begins at {} and does not cross a drop or a restore; for older changes, restore a copy with `yunbase backup restore --as NEW --at TIME` and export the documents from it",
+            "{what} the history of collection '{}', which begins at {}; a drop, a restore or a full disk begins it anew; check the selection with `yunbase db history`, or for older changes restore a copy with `yunbase backup restore --as NEW --at TIME` and export the documents from it",
             collection.name,
             since.unwrap_or_default(),
         )))

@@ -125,6 +125,7 @@ impl Recorder {
                 before: Bytes::new(change.before.as_bytes()),
                 after: Bytes::new(change.after.as_bytes()),
                 undone: Vec::new(),
+                is_erased: false,
             };
             let key = layout::revision(collection, &change.id, number);
             let record = revision.encode()?;

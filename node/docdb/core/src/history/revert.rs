@@ -2,7 +2,7 @@
 //!
 //! Each selected change is merged backwards into the document, newest first. A document with any conflict stays as it is.
 
-use bson::{RawBson, RawDocument, RawDocumentBuf};
+use bson::{RawBson, RawBsonRef, RawDocument, RawDocumentBuf};
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 
@@ -10,8 +10,9 @@ use super::Kind;
 use super::layout::{Revision, WHOLE};
 use super::parts::{self, Parts};
 use crate::error::Result;
-use crate::merge::{self, Resolution};
+use crate::merge::{self, Merged, Resolution};
 use crate::raw_bson;
+use crate::value::compare::Number;
 use crate::value::path::overlaps;
 
 /// A conflict shows its values only up to this size, so that a report of many stays small.
@@ -41,6 +42,12 @@ pub enum Reason {
     Refused,
     /// It has too many selected changes.
     TooMany,
+    /// A counter would fall below zero, as when it was corrected by hand or more was sold than there was.
+    Negative,
+    /// An erasure has deleted its earlier values.
+    Erased,
+    /// A selected field is part of an object that the change wrote as a whole.
+    Enclosed,
 }
 
 /// A document that an undo leaves as it is.
@@ -116,6 +123,26 @@ pub(super) fn remaining(revision: &Revision<'_>, fields: &[String]) -> Result<Pa
     })
 }
 
+/// The value at a path of objects.
+fn at<'a>(document: &'a RawDocument, path: &str) -> Option<RawBsonRef<'a>> {
+    let start = RawBsonRef::Document(document);
+    (path.split('.')).try_fold(start, |value, name| value.as_document()?.get(name).ok()?)
+}
+
+/// An object around one of `fields` that a change wrote as a whole, and that no undo has put back.
+pub(super) fn enclosing(revision: &Revision<'_>, fields: &[String]) -> Result<Option<String>> {
+    if !fields.iter().any(|field| field.contains('.')) {
+        return Ok(None);
+    }
+    let (before, after) = revision.parts()?;
+    let encloses = |path: &str| {
+        let is_inside = |field: &String| field.len() > path.len() && overlaps(field, path);
+        !revision.undone.contains(&path) && fields.iter().any(is_inside)
+    };
+    let is_update = revision.kind == Kind::Update;
+    Ok((parts::changed(before, after, &encloses)?.fields.pop()).filter(|_| is_update))
+}
+
 /// One document and what has happened to it.
 pub(super) struct Case<'a> {
     pub(super) id: &'a [u8],
@@ -139,8 +166,7 @@ impl Case<'_> {
                 (Kind::Insert, _) => None,
                 (Kind::Update, None) => return conflict(Reason::Removed),
                 (Kind::Update, Some(now)) => {
-                    let resolve = |field: &str| self.resolutions.of(field);
-                    let merged = merge::merge(&parts.after, &parts.before, &now, &resolve)?;
+                    let merged = self.merged(parts, &now)?;
                     if let Some(first) = merged.conflicts.into_iter().next() {
                         return Ok(Err(Conflict::of_field(self.id, first)));
                     }
@@ -155,9 +181,48 @@ impl Case<'_> {
                 (Kind::Remove, _) => Some(parts.before.clone()),
             };
         }
-        Ok(match self.hidden_conflict(document.as_deref())? {
-            Some(conflict) => Err(conflict),
-            None => Ok(document),
+        let hidden = self.hidden_conflict(document.as_deref())?;
+        let found = hidden.or_else(|| self.negative_counter(document.as_deref()?));
+        Ok(found.map_or(Ok(document), Err))
+    }
+
+    fn merged(&self, parts: &Parts, now: &RawDocument) -> Result<Merged> {
+        let resolve = |field: &str| self.resolutions.of(field);
+        let merged = merge::merge(&parts.after, &parts.before, now, &resolve)?;
+        if merged.conflicts.is_empty() || !self.resolutions.overwrites {
+            return Ok(merged);
+        }
+        // Only counters that are not numbers are left.
+        let resolve = |field: &str| match merged.conflicts.iter().any(|it| it.field == field) {
+            true => Resolution::Overwrite,
+            false => resolve(field),
+        };
+        merge::merge(&parts.after, &parts.before, now, &resolve)
+    }
+
+    /// A counter that was not negative before the changes, is not now, and would be after the undo.
+    fn negative_counter(&self, result: &RawDocument) -> Option<Conflict> {
+        let is_negative = |value: Option<RawBsonRef<'_>>| {
+            (value.and_then(Number::of)).is_some_and(|number| number.as_f64() < 0.0)
+        };
+        let counters = self.resolutions.counters.iter();
+        (counters.filter(|_| !self.resolutions.overwrites)).find_map(|field| {
+            let mut changes = self.changes.iter().map(|(_, parts)| parts);
+            let first = changes.find(|parts| parts.fields.contains(field))?;
+            let (before, current) = (at(&first.before, field), at(self.current?, field));
+            if !is_negative(at(result, field)) || is_negative(before) || is_negative(current) {
+                return None;
+            }
+            let found = merge::Conflict {
+                field: field.clone(),
+                base: at(&first.after, field).map(RawBson::from),
+                wanted: before.map(RawBson::from),
+                current: current.map(RawBson::from),
+            };
+            Some(Conflict {
+                reason: Reason::Negative,
+                ..Conflict::of_field(self.id, found)
+            })
         })
     }
 

@@ -313,6 +313,45 @@ fn a_conflict_stays_until_it_is_counted_and_is_counted_once() {
 }
 
 #[test]
+fn a_counter_may_be_missing_but_becomes_negative_only_when_overwriting() {
+    let shop = Shop::with(&[
+        doc! { "_id": 0, "n": 50 },
+        doc! { "_id": 1 },
+        doc! { "_id": 2, "n": 50 },
+    ]);
+    shop.write(1, update(&doc! {}, &doc! { "$set": { "n": 999 } }))
+        .unwrap();
+    shop.set(2, 0, &doc! { "$set": { "n": 48 } });
+    shop.set(3, 1, &doc! { "$inc": { "n": 3 } });
+    shop.set(4, 2, &doc! { "$set": { "n": "sold out" } });
+    let mut undo = counting("n", undo_of(1));
+    let conflict = |id: i32, reason| (Bson::from(id), reason, "n".to_owned());
+    assert_eq!(
+        shop.undo(&undo).unwrap().conflicts,
+        [conflict(2, Reason::Changed), conflict(0, Reason::Negative)]
+    );
+    undo.resolutions.overwrites = true;
+    shop.undo(&undo).unwrap();
+    let counted = |id: i32, n: i32| doc! { "_id": id, "n": n };
+    assert_eq!(
+        shop.documents(),
+        [counted(0, -901), counted(1, 3), counted(2, 50)]
+    );
+}
+
+#[test]
+fn a_field_inside_an_added_object_is_reported() {
+    let shop = Shop::with(&[doc! { "_id": 0 }]);
+    shop.set(1, 0, &doc! { "$set": { "size.h": 1 } });
+    let inner = Undo {
+        fields: vec!["size.h".to_owned()],
+        ..undo_of(1)
+    };
+    let conflicts = shop.undo(&inner).unwrap().conflicts;
+    assert_eq!(conflicts, [(0.into(), Reason::Enclosed, "size".to_owned())]);
+}
+
+#[test]
 fn fields_and_a_filter_narrow_an_undo_and_an_undo_can_be_undone() {
     let shop = Shop::with(&goods(2));
     let mistake = doc! { "$set": { "price": 1, "size.w": 7 } };
@@ -482,6 +521,8 @@ fn an_erasure_leaves_nothing_to_show_or_revive() {
         ..early
     };
     shop.carry_out(&undo_of(2), &stale, &mut Report::default());
+    let conflicts = shop.undo(&undo_of(1)).unwrap().conflicts;
+    assert_eq!(conflicts, [(1.into(), Reason::Erased, String::new())]);
     shop.undo(&undo_of(3)).unwrap();
     let owners = shop.documents();
     let owners: Vec<&str> = owners.iter().flat_map(|it| it.get_str("_openid")).collect();

@@ -113,11 +113,14 @@ fn revert(
     let (mut changes, mut marks) = (Vec::new(), Vec::new());
     for number in &candidate.changes {
         let key = layout::revision(writer.collection.id, id, *number);
-        // An erasure or the budget has deleted it since the plan.
+        // The budget has deleted it since the plan.
         let Some(record) = writer.draft.get(FAMILY, &key)? else {
             return Ok(Err(Reason::Changed));
         };
         let mut revision = Revision::decode(&record)?;
+        if revision.is_erased {
+            return Ok(Err(Reason::Erased));
+        }
         let parts = remaining(&revision, how.fields)?;
         if !parts.fields.is_empty() {
             (revision.undone).extend(parts.fields.iter().map(String::as_str));

@@ -137,6 +137,9 @@ fn described(conflict: Conflict) -> Result<proto::UndoConflict, Failure> {
         Reason::Duplicate => "duplicate",
         Reason::Refused => "refused",
         Reason::TooMany => "too_many",
+        Reason::Negative => "negative",
+        Reason::Erased => "erased",
+        Reason::Enclosed => "enclosed",
     };
     Ok(proto::UndoConflict {
         document: raw(&doc! { "_id": id })?.into_bytes().into(),

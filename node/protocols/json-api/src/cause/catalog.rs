@@ -24,7 +24,7 @@ pub(super) const TEMPLATES: &[(&str, &str)] = &[
     ("index_parallel_arrays", "index '{index}' cannot index parallel arrays: '{first}' and '{second}'; make one of them a single value"),
     ("geo_index_missing", "a query by distance needs a 2dsphere index on '{field}' that is ready, and collection '{collection}' has none; create one"),
     // History.
-    ("history_reach", "{what} the history of collection '{collection}', which begins at {since} and does not cross a drop or a restore; for older changes, restore a copy with `yunbase backup restore --as NEW --at TIME` and export the documents from it"),
+    ("history_reach", "{what} the history of collection '{collection}', which begins at {since}; a drop, a restore or a full disk begins it anew; check the selection with `yunbase db history`, or for older changes restore a copy with `yunbase backup restore --as NEW --at TIME` and export the documents from it"),
     ("history_level", "history needs feature level {needed}; finalize the upgrade first"),
     ("history_collection_missing", "collection `{collection}` does not exist; if it was dropped, `yunbase db collection restore` brings it back with its history"),
     // Policies.
