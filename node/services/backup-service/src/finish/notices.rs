@@ -19,7 +19,7 @@ use crate::area::Area;
 use crate::{LocalCluster, scope};
 
 /// Allows for the clocks of other nodes, and for a pushed message, whose first attempt starts before it is due.
-const MARGIN_MS: i64 = 60_000;
+pub(super) const MARGIN_MS: i64 = 60_000;
 const WHOLLY_UNDONE: &str = "held because a restore has undone what its function wrote; `yunbase wechat notices --retry undone` delivers all such notices";
 
 #[derive(Deserialize)]

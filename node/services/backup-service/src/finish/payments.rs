@@ -7,9 +7,11 @@ use bson::{DateTime, Document, doc};
 use serde::Deserialize;
 use yunbase_backup::{ERASURES_LOADED, ORDERS, REFUNDS};
 use yunbase_base::call::{Failure, KeyDirectory as _};
+use yunbase_base::clock::now_ms;
 use yunbase_base::state::notices::ABANDONED_MS;
 use yunbase_base::system_store::Scope;
 
+use super::notices::MARGIN_MS;
 use crate::area::Area;
 use crate::{LocalCluster, scope};
 
@@ -27,7 +29,9 @@ impl LocalCluster {
         let Some(at_ms) = moment.await?.and_then(|kept| kept.record.at_ms) else {
             return Ok(());
         };
-        let later = doc! { "$gt": DateTime::from_millis(at_ms) };
+        // A record from the future was written under a wrong clock, and may well be older than the moment.
+        let [from, until] = [at_ms, now_ms() + MARGIN_MS].map(DateTime::from_millis);
+        let later = doc! { "$gt": from, "$lte": until };
         // An environment without such records adopts those of the area.
         self.mark_payments(&area.scope, &later).await?;
         if self.map.has_env(&area.env) {

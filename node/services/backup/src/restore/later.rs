@@ -5,6 +5,7 @@ use std::collections::{BTreeSet, HashSet};
 
 use bson::DateTime;
 use serde::Deserialize;
+use yunbase_base::clock::now_ms;
 use yunbase_base::state::notices::{NOTICES, is_financial};
 use yunbase_proto::RestoreNote;
 
@@ -16,6 +17,8 @@ use crate::error::Result;
 
 /// From this level, every node holds the notice of an order that a restore has marked.
 const FEATURE_LEVEL: u32 = 5;
+/// How far the clock of a node may be ahead of this one.
+const CLOCK_MARGIN_MS: i64 = 60_000;
 
 #[derive(Deserialize)]
 struct Refund {
@@ -47,9 +50,11 @@ impl Refund {
 impl Restore {
     pub(super) async fn later_payments(&self) -> Result<Vec<RestoreNote>> {
         let (at_ms, target) = (self.plan.at_ms, &self.plan.target);
+        // The node marks no record from the future, which a wrong clock has dated.
+        let later = at_ms + 1..=now_ms() + CLOCK_MARGIN_MS;
         let (mut unaccepted, mut discarded) = (BTreeSet::new(), HashSet::new());
         self.visit_kept(NOTICES, |one: Notice| {
-            if one.received_at_ms > at_ms
+            if later.contains(&one.received_at_ms)
                 && one.acceptance().is_none()
                 && is_financial(&one.id, &one.out_trade_no)
             {
@@ -61,7 +66,7 @@ impl Restore {
         let mut open = BTreeSet::new();
         self.visit_kept(ORDERS, |one: Order| {
             let is_waiting = |id: &String| unaccepted.contains(id) && !discarded.contains(id);
-            if one.placed_at.timestamp_millis() > at_ms {
+            if later.contains(&one.placed_at.timestamp_millis()) {
                 let id = one.payment_notice();
                 open.extend(id.filter(|id| one.reported.is_empty() || is_waiting(id)));
             }
@@ -70,7 +75,7 @@ impl Restore {
         unaccepted.retain(|id| !open.contains(id));
         let mut refunds = BTreeSet::new();
         self.visit_kept(REFUNDS, |one: Refund| {
-            if one.requested_at.timestamp_millis() > at_ms {
+            if later.contains(&one.requested_at.timestamp_millis()) {
                 refunds.insert(one.describe());
             }
         })
