@@ -10,7 +10,17 @@ import tab from '../../tools.module.css';
 import { conflictCount, type Tally } from './tally';
 import styles from './undo.module.css';
 
-const REASONS = ['changed', 'recreated', 'removed', 'duplicate', 'refused', 'too_many', 'negative', 'erased', 'enclosed'] as const;
+const REASONS = [
+  'changed',
+  'recreated',
+  'removed',
+  'duplicate',
+  'refused',
+  'too_many',
+  'negative',
+  'erased',
+  'enclosed',
+] as const;
 const VALUES = ['before', 'written', 'current'] as const;
 
 /** The documents that stay as they are: why, what helps, and their values. `children` are ways to resolve them. */
