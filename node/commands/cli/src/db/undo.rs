@@ -31,7 +31,7 @@ const REMEDIES: [(&str, &str); 9] = [
     ),
     (
         "negative",
-        "if the counter was corrected by hand, name the other fields in --field, and otherwise add --overwrite",
+        "leave a counter that was corrected by hand, naming any other fields in --field, or add --overwrite to store the negative number",
     ),
     ("recreated", "add --overwrite to replace the new document"),
     ("removed", "undo that removal first"),

@@ -9,7 +9,7 @@ use super::holds::ACCEPT;
 use super::*;
 use crate::records::{LOOKUPS, REFUNDS};
 
-const MADE: &str = "was made, but";
+const MADE: &str = "was made, and the app may not know";
 const UNKNOWN: &str = "still has an unknown outcome";
 
 /// The arguments of a refund of 100 fen.
