@@ -156,7 +156,7 @@ async fn damage_on_a_disk_is_found_and_repaired_and_never_served() {
 /// Damages each segment of one of three nodes while it is dead. All nodes serve the file whole after that, and what the
 /// first verification found is repaired at the second.
 async fn damaged_while_dead(damage: impl Fn(&Path)) -> VerifyReport {
-    let mut bed = Fixture::new(3).await;
+    let mut bed = Fixture::patient(3).await;
     let content = noise(2_000_000, 1);
     let record = put(&bed.nodes[0].files, "f", &content)
         .await
