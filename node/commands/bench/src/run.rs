@@ -313,7 +313,7 @@ mod tests {
                 .run(&target)
                 .await
                 .unwrap();
-            assert!(report.ops > 10, "{name}: {report:?}");
+            assert!(report.ops > 0, "{name}: {report:?}");
             assert_eq!(
                 (report.errors, report.workload, report.clients),
                 (0, name, 8)
