@@ -1,3 +1,5 @@
+//! Tests of histories and undos on a database in memory, and the fixture that the model and the moves share.
+
 use bson::{Bson, Document, doc};
 
 use super::*;

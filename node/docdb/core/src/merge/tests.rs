@@ -1,3 +1,5 @@
+//! Tests of the three-way merge.
+
 use bson::rawdoc;
 
 use super::*;
