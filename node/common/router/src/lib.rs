@@ -22,6 +22,7 @@ pub mod leader_hints;
 mod leadership;
 pub mod maintenance;
 mod map_sync;
+mod notes;
 mod outcome;
 mod output;
 mod rates;

@@ -192,7 +192,14 @@ async fn trim_histories(group: &GroupRuntime, at_ms: i64, turn: usize) {
     let until = Instant::now() + BUILD_TURN;
     loop {
         let pending = group.database().pending_history_trims(at_ms, is_short);
-        if !propose(group, "shortening of a history", pending).await || Instant::now() >= until {
+        let has_trimmed = propose(group, "shortening of a history", pending).await;
+        if has_trimmed && is_short {
+            tracing::warn!(
+                group = %group.id(),
+                "the disk is short, so large histories are deleted and their changes can no longer be undone"
+            );
+        }
+        if !has_trimmed || Instant::now() >= until {
             return;
         }
     }

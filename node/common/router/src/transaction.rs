@@ -102,7 +102,15 @@ impl Router {
         let Caller::User(user) = &call.caller else {
             return self.take_step(&call).await;
         };
-        let outcome = self.take_step(&call).await;
+        let outcome = {
+            let step = std::pin::pin!(self.take_step(&call));
+            match &call.step {
+                Step::Run(op) if self.recorder.traces.admits_note(&call.env) => {
+                    self.noted((&call.env, user, op), step).await
+                }
+                _ => step.await,
+            }
+        };
         if let (Err(failure), Step::Run(op)) = (&outcome, &call.step)
             && failure.code == DENIED
         {

@@ -27,10 +27,18 @@ impl Router {
         call: Call,
         user: &EndUser,
     ) -> Result<OpReply, Failure> {
-        let outcome = match subject_of(&call.op) {
-            Err(refused) => Err(refused),
-            Ok(_) if call.op.is_read() => self.read_held(group, &call, user).await,
-            Ok(_) => Box::pin(self.run_write(group, &call)).await,
+        let outcome = {
+            let request = std::pin::pin!(async {
+                subject_of(&call.op)?;
+                match call.op.is_read() {
+                    true => self.read_held(group, &call, user).await,
+                    false => Box::pin(self.run_write(group, &call)).await,
+                }
+            });
+            match self.recorder.traces.admits_note(&call.env) {
+                true => self.noted((&call.env, user, &call.op), request).await,
+                false => request.await,
+            }
         };
         if let Err(failure) = &outcome
             && failure.code == DENIED
@@ -241,7 +249,11 @@ pub fn decide_watch<'a>(
             call,
             afresh: true,
         };
-        Ok((Decision::new(watcher, now_ms(), &documents).await?, version))
+        let decided = Decision::new(watcher, now_ms(), &documents).await;
+        if router.recorder.traces.admits_note(env) {
+            (router.note_watch((env, collection), user, query, decided.as_ref().err())).await;
+        }
+        Ok((decided?, version))
     })
 }
 

@@ -195,7 +195,8 @@ impl<J: Job> Work<J> {
             forms.forget(self.form);
         }
         self.end_step();
-        let (origin, Some(collection)) = (&self.origin, self.job.collection()) else {
+        let is_reported = self.origin.request_id != crate::notes::REQUEST_ID;
+        let (origin, Some(collection), true) = (&self.origin, self.job.collection(), is_reported) else {
             return;
         };
         let (recorder, findings) = (&origin.scans.recorder, &self.earlier.findings);
