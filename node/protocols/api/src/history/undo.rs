@@ -5,12 +5,11 @@
 
 use std::time::{Duration, Instant};
 
-use bson::{Document, RawDocumentBuf, doc};
+use bson::{RawDocumentBuf, doc};
 use serde::{Deserialize, Serialize};
 use yunbase_auth::grpc::Call;
 use yunbase_base::call::{Failure, malformed};
 use yunbase_base::clock::now_ms;
-use yunbase_base::ejson::well_formed;
 use yunbase_base::system_store::{Scope, raw};
 use yunbase_docdb_core::history::{
     self, Author, Conflict, Counts, Kind, Plan, Reason, Resolutions, Reverted, Selection, Step,
@@ -105,12 +104,9 @@ fn counted(record: &ChangeRecord) -> Result<Trigger, Failure> {
         "delete" => Kind::Remove,
         _ => Kind::Update,
     });
-    // A deploy has checked the filter, so only an empty one is no object.
-    let members = serde_json::from_str(&well_formed(&record.trigger.filter)).ok();
-    let filter = members.and_then(|it: serde_json::Map<_, _>| Document::try_from(it).ok());
     Ok(Trigger {
         kinds: kinds.collect(),
-        filter: raw(&filter.unwrap_or_default())?,
+        filter: record.trigger.query().map_err(invalid)?,
     })
 }
 

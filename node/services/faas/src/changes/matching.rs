@@ -99,6 +99,13 @@ impl Matcher {
     }
 }
 
+impl ChangeTrigger {
+    /// The filter as a query.
+    pub fn query(&self) -> Result<RawDocumentBuf, String> {
+        query(&self.filter)
+    }
+}
+
 /// The query in a filter's text.
 fn query(text: &str) -> Result<RawDocumentBuf, String> {
     if text.trim().is_empty() {
