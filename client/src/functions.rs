@@ -186,7 +186,7 @@ impl Functions {
         .await
     }
 
-    /// Makes an earlier version live again; `None` = the one before the live one.
+    /// Makes an earlier version live again; `None` = the one that the live one replaced.
     pub async fn rollback(&self, name: &str, number: Option<u64>) -> Result<FunctionInfo> {
         let message = proto::RollbackFunctionRequest {
             env: self.env_name(),

@@ -98,7 +98,7 @@ impl Sites {
         required(self.client.call(call, message, send).await?.site)
     }
 
-    /// Makes version `number` live, or else the version before the live one.
+    /// Makes version `number` live, or else the version that the live one replaced.
     pub async fn rollback(&self, number: Option<u64>) -> Result<SiteInfo> {
         let call = Call::once(SERVICE, "Rollback", self.client.deadline());
         let message = proto::RollbackSiteRequest {
