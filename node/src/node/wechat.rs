@@ -4,13 +4,14 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use tokio::sync::watch;
 use yunbase_auth::Auth;
 use yunbase_auth::grpc::Authenticator;
 use yunbase_base::call::KeyDirectory;
 use yunbase_base::clock::SystemClock;
 use yunbase_base::secret_box::SecretBox;
-use yunbase_faas::{NodeFunctions, Triggers};
+use yunbase_faas::{NodeFunctions, PaymentBacklog, Triggers};
 use yunbase_jobs::every;
 use yunbase_proto::PayStatus;
 use yunbase_wechat::{Dependencies, Wechat, deliver_notices, grpc_routes, notice_routes};
@@ -41,11 +42,25 @@ pub(super) fn new(
         public_url: config.public_url.clone().or(own_url),
     })?;
     let wechat = Arc::new(wechat.with_recorder(node.router.recorder().clone()));
-    let payments = wechat.clone();
-    Triggers::of(functions).wait_for(Box::new(move |env, horizon| {
-        yunbase_wechat::await_backlog(payments.clone(), env, horizon)
-    }));
+    Triggers::of(functions).wait_for(Box::new(Backlog(wechat.clone())));
     Ok(wechat)
+}
+
+/// The payments for which triggers and timers wait.
+struct Backlog(Arc<Wechat>);
+
+impl PaymentBacklog for Backlog {
+    fn done(&self, env: &str, horizon: Duration) -> BoxFuture<'static, ()> {
+        yunbase_wechat::await_backlog(self.0.clone(), env.to_owned(), horizon)
+    }
+
+    fn hasten_lookups(&self, env: &str) -> BoxFuture<'static, ()> {
+        yunbase_wechat::hasten_lookups(self.0.clone(), env.to_owned())
+    }
+
+    fn holds_timers(&self, env: &str) -> BoxFuture<'static, bool> {
+        yunbase_wechat::holds_timers(self.0.clone(), env.to_owned())
+    }
 }
 
 /// Starts the job that reads the status of payments for the metrics. An environment that cannot be read keeps its last one.

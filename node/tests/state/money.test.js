@@ -3,6 +3,7 @@
 
 const assert = require('node:assert/strict');
 const { before, test } = require('node:test');
+const { setTimeout: sleep } = require('node:timers/promises');
 const { NEWEST } = require('../lib/compatibility');
 const { retry, until } = require('../lib/wait');
 const { startOutside } = require('./outside');
@@ -58,6 +59,7 @@ test('after the restore of one collection, the plan and the retry say that the o
   const [{ id }] = await notices();
   for (const selected of ['undone', id]) {
     await site.refuses(['wechat', 'notices', '--retry', selected], 6, /repeats what the callback wrote to the others.*orders credit\n.*add --yes/);
+    await assert.rejects(shop.rpc('Wechat/RetryPayNotice', { env: site.env, id: selected }), /nothing was delivered/);
   }
   assert.deepEqual([(await notices())[0].abandoned, await wallet()], [true, FEN]);
 
@@ -119,4 +121,26 @@ test('at the newest compatibility, a copy starts without outside calls', async (
   await site.cli('policy', 'set', 'outside_calls=true', '--env', 'copy');
   assert.match(await restore(at, '--as', 'copy'), /outside_calls=false --env copy/);
   assert.deepEqual([await outsideCalls('copy'), await outsideCalls('prod')], ['true', 'true']);
+});
+
+test('a timer that keeps running during a restore cancels no paid order', async () => {
+  const source = `${PRELUDE}exports.main = () => db.collection('orders').where({ paid: false, overdue: true }).update({ data: { paid: 'cancelled' } });`;
+  await site.cli('policy', 'set', 'triggers=false');
+  await site.deploy({ cancel: { source, triggers: [{ name: 'overdue', type: 'timer', config: '* * * * * * *' }] } });
+  const [payment] = [await order('overdue-paid'), await order('overdue-unpaid')];
+  await site.cli('db', 'update', 'orders', '{"_id": {"$regex": "^overdue"}}', '{"$set": {"overdue": true}}', '--many');
+  const at = await backUp();
+  const states = async () => (await site.documents('orders')).filter(({ overdue }) => overdue).map(({ paid }) => paid);
+  const settled = () => retry(async () => assert.deepEqual(await states(), [true, 'cancelled']));
+  await notify(payment);
+  await site.cli('policy', 'set', 'triggers=true');
+  await settled();
+
+  assert.match(await restore(at), /timers wait until/);
+  await site.cli('policy', 'set', 'triggers=true');
+  // The timer would have had three due times.
+  await sleep(3000);
+  assert.deepEqual(await states(), [false, false]);
+  await site.cli('wechat', 'notices', '--retry', 'undone');
+  await settled();
 });

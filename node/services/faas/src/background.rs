@@ -29,7 +29,7 @@ pub(crate) struct Background {
     /// The clock that determines which times are due.
     pub(crate) clock: Arc<dyn Clock>,
     /// What triggers wait for after an interruption.
-    pub(crate) payments: OnceLock<PaymentBacklog>,
+    pub(crate) payments: OnceLock<Box<dyn PaymentBacklog>>,
     /// What timers then wait for.
     pub(crate) progress: Progress,
 }

@@ -2,7 +2,8 @@
 //!
 //! A timer that cancels unpaid orders must not run before the callbacks that mark them as paid, nor before the triggers that
 //! follow from those. Each stage waits only for the work that was due when it looked, and only until a deadline, so that one
-//! failing function cannot stop the others.
+//! failing function cannot stop the others. The payments that a restore has undone are the exception: only the owner can
+//! release them, and timers wait until she has.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Weak};
@@ -25,8 +26,15 @@ const STAGE_TIME: Duration = Duration::from_secs(120);
 /// Between two checks of a waiting stage.
 const POLL_PAUSE: Duration = Duration::from_millis(250);
 
-/// Ends once the payment work of an environment that is due has been done. It includes the retries within the given time.
-pub type PaymentBacklog = Box<dyn Fn(String, Duration) -> BoxFuture<'static, ()> + Send + Sync>;
+/// The payment work of environments.
+pub trait PaymentBacklog: Send + Sync {
+    /// Ends once the work that is due has been done. It includes the retries within `horizon`.
+    fn done(&self, env: &str, horizon: Duration) -> BoxFuture<'static, ()>;
+    /// Makes the lookups of the orders that may have been paid unnoticed due.
+    fn hasten_lookups(&self, env: &str) -> BoxFuture<'static, ()>;
+    /// Whether the data may show paid orders as unpaid because of a restore.
+    fn holds_timers(&self, env: &str) -> BoxFuture<'static, bool>;
+}
 
 /// The position up to which a running trigger has handled all changes.
 pub(crate) type Handled = Arc<Mutex<Position>>;
@@ -61,6 +69,7 @@ pub(crate) struct CatchUp {
     background: Arc<Background>,
     led: Led,
     began: Instant,
+    lookups: OnceCell<()>,
     payments: OnceCell<()>,
     changes: OnceCell<()>,
 }
@@ -68,10 +77,15 @@ pub(crate) struct CatchUp {
 impl CatchUp {
     /// For an interruption that ends now.
     pub(crate) fn begin(background: &Arc<Background>, led: &Led) -> Arc<Self> {
+        Self::new(background, led, OnceCell::new())
+    }
+
+    fn new(background: &Arc<Background>, led: &Led, lookups: OnceCell<()>) -> Arc<Self> {
         Arc::new(Self {
             background: background.clone(),
             led: led.clone(),
             began: Instant::now(),
+            lookups,
             payments: OnceCell::new(),
             changes: OnceCell::new(),
         })
@@ -82,6 +96,11 @@ impl CatchUp {
         Self::begin(&self.background, &self.led)
     }
 
+    /// For a delay during which notices were still received, so that no order needs another lookup.
+    pub(crate) fn after_delay(&self) -> Arc<Self> {
+        Self::new(&self.background, &self.led, OnceCell::new_with(Some(())))
+    }
+
     /// Waits until database triggers may run. Returns `false` if the environment is interrupted again first.
     pub(crate) async fn before_changes(&self) -> bool {
         let Some(backlog) = self.background.payments.get() else {
@@ -90,7 +109,7 @@ impl CatchUp {
         let deadline = self.began + STAGE_TIME;
         let done = self.payments.get_or_try_init(|| {
             let left = deadline.saturating_duration_since(Instant::now());
-            let work = backlog(self.led.env.clone(), left);
+            let work = backlog.done(&self.led.env, left);
             self.wait("payment notices and lookups", deadline, work)
         });
         done.await.is_ok()
@@ -98,6 +117,12 @@ impl CatchUp {
 
     /// Waits until timers may run. Returns `false` if the environment is interrupted again first.
     pub(crate) async fn before_timers(&self) -> bool {
+        if let Some(backlog) = self.background.payments.get()
+            && self.began.elapsed() < STAGE_TIME
+        {
+            let hastened = || backlog.hasten_lookups(&self.led.env);
+            self.lookups.get_or_init(hastened).await;
+        }
         let deadline = self.began + 2 * STAGE_TIME;
         let changes = || self.wait("database triggers", deadline, Box::pin(self.handled()));
         self.before_changes().await && self.changes.get_or_try_init(changes).await.is_ok()

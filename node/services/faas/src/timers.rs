@@ -9,7 +9,7 @@
 //! * Runs of one timer never overlap. Times that fall due during a run wait, and are missed once they are late.
 //! * A time is late after one minute. Late times are either skipped or combined into one run, which receives the first of
 //!   them.
-//! * After a pause or an outage, timers first wait for payments and database triggers; see `catch_up`.
+//! * After a pause, an outage or a restore, timers first wait for payments and database triggers; see `catch_up`.
 //! * A failed run counts as a run. If the function could not be run because no leader or worker was available, it is
 //!   retried.
 //! * The current time is that of the majority of nodes. Setting clocks back delays a timer and never repeats a run.

@@ -211,7 +211,7 @@ impl Node {
         self.background.clone()
     }
 
-    pub(super) fn wait_for(&self, payments: PaymentBacklog) {
+    pub(super) fn wait_for(&self, payments: Box<dyn PaymentBacklog>) {
         self.background.payments.get_or_init(|| payments);
     }
 

@@ -25,7 +25,7 @@ impl Triggers {
     }
 
     /// Makes them wait for `payments` after a pause or an outage. Call it once, before the jobs start.
-    pub fn wait_for(&self, payments: PaymentBacklog) {
+    pub fn wait_for(&self, payments: Box<dyn PaymentBacklog>) {
         self.0.payments.get_or_init(|| payments);
     }
 

@@ -6,7 +6,9 @@ use std::time::{Duration, Instant};
 use bson::{Document, doc};
 use futures::future::BoxFuture;
 use yunbase_base::call::ReadLevel;
+use yunbase_base::policy::Compatibility;
 
+use crate::pay::undelivered::lacks_writes;
 use crate::records::{LOOKUPS, NOTICES};
 use crate::{Context, Wechat};
 
@@ -32,6 +34,33 @@ pub fn await_backlog(
             "received_at_ms": { "$lte": wechat.clock.now_unix_ms() },
         };
         await_none(&wechat, &env, NOTICES, notices).await;
+    })
+}
+
+/// Makes the lookups of the orders that may have been paid since their last one due, because an outage loses notices.
+pub fn hasten_lookups(wechat: Arc<Wechat>, env: String) -> BoxFuture<'static, ()> {
+    Box::pin(async move {
+        let context = Context::of_node(&env, Instant::now() + READ_TIMEOUT);
+        if let Err(error) = wechat.hasten_lookups(&context).await {
+            tracing::warn!(env, %error, "failed to schedule the lookups of open orders");
+        }
+    })
+}
+
+/// Whether timers must wait, because a restore has undone payments that have not been delivered again or discarded.
+pub fn holds_timers(wechat: Arc<Wechat>, env: String) -> BoxFuture<'static, bool> {
+    Box::pin(async move {
+        if wechat.map.compatibility(&env) < Compatibility::V0_6 {
+            return false;
+        }
+        // The notices that were accepted during a restore are held only at its end.
+        if (wechat.map.lifecycle().restores.get(&env)).is_some_and(|open| open.is_finishing) {
+            return true;
+        }
+        let context = Context::of_node(&env, Instant::now() + READ_TIMEOUT);
+        let notices = wechat.collection(&context, NOTICES);
+        let first = notices.find::<Document>(lacks_writes(), "due_ms", 1, ReadLevel::Linearizable);
+        !first.await.is_ok_and(|found| found.is_empty())
     })
 }
 

@@ -47,7 +47,7 @@ use yunbase_base::secret_box::SecretBox;
 use yunbase_base::system_store::{Scope, SystemStore};
 use yunbase_insight::Recorder;
 
-pub use self::backlog::await_backlog;
+pub use self::backlog::{await_backlog, hasten_lookups, holds_timers};
 pub use self::error::{Error, Result};
 use self::pay::batches::Batches;
 use self::pay::bills::DOWNLOADS_MAX;

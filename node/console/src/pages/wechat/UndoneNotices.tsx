@@ -6,10 +6,11 @@ import { useAccess } from '@/app/access';
 import { notify } from '@/app/notify';
 import { Toolbar } from '@/app/Page';
 import { Button } from '@/ui/Button';
+import { Checkbox } from '@/ui/fields';
 import { FormDialog } from '@/ui/FormDialog';
 import { Text } from '@/ui/Text';
 
-const METHODS = { retry: 'Wechat/RetryPayNotice', discard: 'Wechat/DiscardPayNotice' } as const;
+const METHODS = { retry: 'Wechat/RetryPayNotice', repeat: 'Payments/RedeliverPayNotice', discard: 'Wechat/DiscardPayNotice' } as const;
 type Action = keyof typeof METHODS;
 
 /** Delivers or discards all notices that are held because of a restore. */
@@ -17,7 +18,8 @@ export function UndoneNotices({ env }: { env: string }) {
   const { t } = useTranslation('wechat');
   const refusal = useAccess().whyNot('data.write');
   const { data: status } = useCall('Payments/GetPayStatus', { env });
-  const [chosen, setChosen] = useState<Action>();
+  const [chosen, setChosen] = useState<Exclude<Action, 'repeat'>>();
+  const [mayRepeat, setMayRepeat] = useState(false);
   const change = useChange((action: Action) => call(METHODS[action], { env, id: 'undone' }), {
     refreshes: ['Wechat/ListPayNotices', 'Payments/GetPayStatus'],
     onDone: () => notify(t(chosen === 'discard' ? 'notices.discarded' : 'notices.scheduled')),
@@ -39,10 +41,19 @@ export function UndoneNotices({ env }: { env: string }) {
           title={t('status.undoneNotices', { count: status.undoneNotices })}
           action={t(`undone.${chosen}`)}
           isDanger={chosen === 'discard'}
-          onSubmit={() => change.mutateAsync(chosen)}
-          onClose={() => setChosen(undefined)}
+          onSubmit={() => change.mutateAsync(chosen === 'retry' && mayRepeat ? 'repeat' : chosen)}
+          onClose={() => {
+            setChosen(undefined);
+            setMayRepeat(false);
+          }}
+          hasChanges={false}
         >
           <Text>{t(`undone.${chosen}Effect`)}</Text>
+          {chosen === 'retry' && (
+            <Checkbox isSelected={mayRepeat} onChange={setMayRepeat}>
+              {t('undone.repeat')}
+            </Checkbox>
+          )}
         </FormDialog>
       )}
     </>

@@ -10,7 +10,7 @@ use yunbase_base::call::{Failure, KeyDirectory as _};
 use yunbase_base::clock::now_ms;
 use yunbase_base::cluster::lifecycle::OpenRestore;
 use yunbase_base::state::notices::{
-    ABANDONED_MS, Change, MARKER_PREFIX, NOTICES, hold, void_attempts,
+    ABANDONED_MS, Change, MARKER_PREFIX, NOTICES, PARTLY_UNDONE, hold, void_attempts,
 };
 use yunbase_base::system_store::{Scope, or_empty, raw};
 use yunbase_docdb_core::op::{Op, UpdateOp};
@@ -34,8 +34,8 @@ fn explain(mut selection: Document, is_whole: bool, is_later_order: bool) -> Cha
     let reason = match (is_whole, is_later_order) {
         (true, false) => WHOLLY_UNDONE.to_owned(),
         (true, true) => Restore::LATER_ORDER.to_owned(),
-        (false, false) => Restore::PARTLY_UNDONE.to_owned(),
-        (false, true) => format!("{}; {}", Restore::PARTLY_UNDONE, Restore::LATER_ORDER),
+        (false, false) => PARTLY_UNDONE.to_owned(),
+        (false, true) => format!("{PARTLY_UNDONE}; {}", Restore::LATER_ORDER),
     };
     selection.extend(doc! { "due_ms": ABANDONED_MS, "ignores_refunds": false });
     (selection, doc! { "$set": { "last_error": reason } })
@@ -87,7 +87,7 @@ impl LocalCluster {
         self.mark_payments(&present, &period).await?;
         let (filter, mut update) = hold(doc! { "finished_at": period });
         if !is_whole && let Ok(fields) = update.get_document_mut("$set") {
-            fields.insert("last_error", Restore::PARTLY_UNDONE);
+            fields.insert("last_error", PARTLY_UNDONE);
         }
         self.change_notices(&present, &(filter, update)).await
     }

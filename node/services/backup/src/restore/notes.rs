@@ -13,7 +13,7 @@ use yunbase_base::state::{self, Backup, Copied, ERASURES, Home, State};
 use yunbase_proto::RestoreNote;
 use yunbase_protocol::proto::ReadChangesRequest;
 
-use super::{Restore, erasures, is_system};
+use super::{Restore, erasures, is_system, undone};
 use crate::chain::Chain;
 use crate::cluster::CLUSTER;
 use crate::error::Result;
@@ -239,6 +239,15 @@ impl Restore {
             notes.extend(Box::pin(self.effects_on_settings(present.as_ref())).await?);
         }
         notes.extend(Box::pin(self.effects_on_payments()).await?);
+        let compatibility = match &present {
+            Some(now) if !is_whole => now.policy().compatibility(),
+            _ => restored.compatibility(),
+        };
+        if compatibility >= Compatibility::V0_6 && notes.iter().any(|one| one.kind == undone::NOTE)
+        {
+            let text = "timers wait until the held notices are delivered or discarded, so that they cancel no paid order, in";
+            notes.extend(note("timers_wait", text, vec![target.clone()]));
+        }
         if is_whole && self.collections.contains_key(USERS) {
             let live = self
                 .cluster

@@ -21,7 +21,7 @@ use crate::error::{Result, shown};
 use crate::format::{Event, Kind};
 
 /// The kind of the note that counts the notices.
-const NOTE: &str = "payments";
+pub(super) const NOTE: &str = "payments";
 /// From this level, every node holds the notices.
 const FEATURE_LEVEL: u32 = 4;
 /// The node holds the notices of one document with one update.
@@ -112,10 +112,6 @@ impl Deliveries {
 impl Restore {
     /// The `last_error` of a held payment whose order was placed after the restored moment.
     pub const LATER_ORDER: &'static str = "the order was placed after the restored moment; if the app no longer has it, enter it again and deliver the notice, or refund it";
-
-    /// Begins the `last_error` of a notice that the restore of one collection has held.
-    #[doc(hidden)]
-    pub const PARTLY_UNDONE: &'static str = "only one collection was restored, so a delivery repeats what the callback wrote to the others, such as a credit to a wallet; first restore those to the same moment too, or restore the whole environment";
 
     /// How many payment notices the plan undoes.
     pub fn undone_notices(&self) -> u64 {

@@ -1,5 +1,7 @@
 //! Tests of the order in which work resumes, on a paused clock.
 
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
+
 use bson::doc;
 use futures::FutureExt as _;
 use tokio::sync::watch;
@@ -10,12 +12,35 @@ use crate::record::{CHANGES, ChangeTrigger, Missed, TIMERS, Timer};
 use crate::trigger_fixture::{Behaviour, Fixture, Functions, Node, START_MS, scope};
 use crate::{changes, timers};
 
+#[derive(Default)]
+struct Payments {
+    /// Whether they have caught up.
+    is_paid: watch::Sender<bool>,
+    are_undone: AtomicBool,
+    rounds_of_lookups: AtomicUsize,
+}
+
+impl PaymentBacklog for Arc<Payments> {
+    fn done(&self, _: &str, _: Duration) -> BoxFuture<'static, ()> {
+        let mut paid = self.is_paid.subscribe();
+        Box::pin(async move { drop(paid.wait_for(|is_paid| *is_paid).await) })
+    }
+
+    fn hasten_lookups(&self, _: &str) -> BoxFuture<'static, ()> {
+        self.rounds_of_lookups.fetch_add(1, Relaxed);
+        Box::pin(async {})
+    }
+
+    fn holds_timers(&self, _: &str) -> BoxFuture<'static, bool> {
+        Box::pin(std::future::ready(self.are_undone.load(Relaxed)))
+    }
+}
+
 /// A paused environment with one pending change, and a timer that was due ten seconds ago.
 struct Shop {
     functions: Arc<Functions>,
     node: Node,
-    /// Whether the payments have caught up.
-    is_paid: watch::Sender<bool>,
+    payments: Arc<Payments>,
 }
 
 impl Shop {
@@ -56,16 +81,13 @@ impl Shop {
             let both = futures::future::join(changes, timers::run(background, stopping));
             Box::pin(both.map(drop))
         });
-        let (is_paid, paid) = watch::channel(false);
-        node.wait_for(Box::new(move |_, _| {
-            let mut paid = paid.clone();
-            Box::pin(async move { drop(paid.wait_for(|is_paid| *is_paid).await) })
-        }));
+        let payments = Arc::<Payments>::default();
+        node.wait_for(Box::new(payments.clone()));
         pass(610).await;
         Self {
             functions,
             node,
-            is_paid,
+            payments,
         }
     }
 
@@ -90,7 +112,7 @@ async fn payments_precede_triggers_which_precede_timers() {
         shop.node.lead(true);
         pass(100).await;
         assert_eq!(shop.ran(), "");
-        shop.is_paid.send_replace(true);
+        shop.payments.is_paid.send_replace(true);
         pass(29).await;
         assert_eq!(shop.ran(), "changed");
         pass(3).await;
@@ -121,7 +143,7 @@ async fn another_pause_begins_the_waits_again() {
         pass(100).await;
         assert_eq!(shop.ran(), "");
     }
-    shop.is_paid.send_replace(true);
+    shop.payments.is_paid.send_replace(true);
     pass(2).await;
     assert_eq!(shop.ran(), "changed cancel");
 }
@@ -129,10 +151,36 @@ async fn another_pause_begins_the_waits_again() {
 #[tokio::test(start_paused = true)]
 async fn a_timer_waits_for_nothing_once_all_has_caught_up() {
     let shop = Shop::new(Missed::Once, Duration::ZERO).await;
-    shop.is_paid.send_replace(true);
+    shop.payments.is_paid.send_replace(true);
     shop.node.lead(true);
     pass(5).await;
-    shop.is_paid.send_replace(false);
+    shop.payments.is_paid.send_replace(false);
     pass(587).await;
     assert_eq!(shop.ran(), "changed cancel cancel");
+    assert_eq!(shop.payments.rounds_of_lookups.load(Relaxed), 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_timer_waits_for_undone_payments_without_a_limit() {
+    let shop = Shop::new(Missed::Once, Duration::ZERO).await;
+    shop.payments.is_paid.send_replace(true);
+    shop.node.lead(true);
+    pass(5).await;
+    shop.payments.are_undone.store(true, Relaxed);
+    pass(3600).await;
+    assert_eq!(shop.ran(), "changed cancel");
+    shop.payments.are_undone.store(false, Relaxed);
+    pass(3).await;
+    assert!(shop.ran().starts_with("changed cancel cancel"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_timer_that_is_catching_up_waits_for_a_restore_that_ends_meanwhile() {
+    let shop = Shop::new(Missed::Once, Duration::ZERO).await;
+    shop.node.lead(true);
+    pass(5).await;
+    shop.payments.are_undone.store(true, Relaxed);
+    shop.payments.is_paid.send_replace(true);
+    pass(300).await;
+    assert_eq!(shop.ran(), "changed");
 }

@@ -12,7 +12,7 @@ use bytes::Bytes;
 use serde_json::json;
 use yunbase_base::call::{Caller, Failure, Retry};
 use yunbase_base::functions::call::{FunctionCall, Source};
-use yunbase_base::functions::limits::{BACKGROUND_CALL_TIME, LATE};
+use yunbase_base::functions::limits::{BACKGROUND_CALL_TIME, LATE, LOOK_PAUSE};
 use yunbase_base::system_store::{Changes, Kept};
 
 use super::schedule::Schedule;
@@ -35,7 +35,7 @@ pub(super) async fn take(
     };
     let mut backoff = Backoff::of(&id);
     loop {
-        match turn.attempt(&catch_up).await {
+        match turn.attempt(&mut catch_up).await {
             Ok(true) => return,
             Ok(false) => {}
             Err(error) => {
@@ -43,7 +43,7 @@ pub(super) async fn take(
                 tracing::warn!(env, timer = id, %error, ?pause, "failed to run a timer; retrying");
                 tokio::time::sleep(pause).await;
                 // What has kept this timer from running has probably held up payments and triggers too.
-                catch_up = catch_up.again();
+                catch_up = catch_up.after_delay();
             }
         }
         if !background.lead.leads(&env) {
@@ -59,9 +59,9 @@ struct Turn<'a> {
 }
 
 impl Turn<'_> {
-    /// Returns `false` if the document changed and must be read again. Does nothing if the environment is paused or led
-    /// elsewhere before it has caught up.
-    async fn attempt(&self, catch_up: &CatchUp) -> Result<bool, Failure> {
+    /// Returns `false` if the document must be read again. Does nothing if the environment is paused or led elsewhere before
+    /// it has caught up.
+    async fn attempt(&self, catch_up: &mut Arc<CatchUp>) -> Result<bool, Failure> {
         let store = &self.background.store;
         let scope = Background::scope(self.env, self.id);
         let Some(mut kept) = store.get::<TimerRecord>(&scope, TIMERS, self.id).await? else {
@@ -87,6 +87,14 @@ impl Turn<'_> {
         }
         if !catch_up.before_timers().await {
             return Ok(true);
+        }
+        if let Some(payments) = self.background.payments.get()
+            && payments.holds_timers(self.env).await
+        {
+            tokio::time::sleep(LOOK_PAUSE).await;
+            // The triggers of the new deliveries precede the timer too.
+            *catch_up = catch_up.after_delay();
+            return Ok(false);
         }
         let taken = match kept.record.taken {
             Some(taken) => taken,

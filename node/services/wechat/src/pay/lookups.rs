@@ -20,7 +20,9 @@ const PAUSE_MAX_MS: i64 = 86_400_000;
 const FAILURE_PAUSE_MAX_MS: i64 = 300_000;
 /// A request that has not reached WeChat Pay after this time never will, because its signature has expired.
 pub(super) const ARRIVAL_MS_MAX: i64 = 600_000;
-/// Far longer than the two hours for which a `prepay_id` can be paid.
+/// How long a `prepay_id` can be paid.
+const PAYABLE_MS: i64 = 2 * 3_600_000;
+/// Far longer than that.
 const UNPAID_MS_MAX: i64 = 7 * 86_400_000;
 /// Fails the lookup, which raises an alert. The node does not send the refund again, because the app may have used another number.
 const REFUND_NOT_MADE: &str = "WeChat Pay has not made this refund; if the customer has not been refunded under another number, repeat it with the same `outRefundNo`, or else --discard this lookup";
@@ -198,6 +200,18 @@ impl Wechat {
         self.collection(context, LOOKUPS)
             .update(doc! { "_id": id }, update)
             .await
+    }
+
+    /// Makes the lookups due whose orders were still payable at their last one. Its pause was the order's age at that time.
+    pub(crate) async fn hasten_lookups(&self, context: &Context) -> Result<()> {
+        let now_ms = self.clock.now_unix_ms();
+        let [from, until] = [2 * PAYABLE_MS, PAUSE_MIN_MS]
+            .map(|age_ms| bson::DateTime::from_millis(now_ms - age_ms));
+        let filter =
+            doc! { "placed_at": { "$gte": from, "$lte": until }, "due_ms": { "$gt": now_ms } };
+        let lookups = self.collection(context, LOOKUPS);
+        let update = doc! { "$set": { "due_ms": now_ms } };
+        lookups.update_all(filter, update).await.map(drop)
     }
 
     /// Ends the lookups of an order. Returns whether the order was open.

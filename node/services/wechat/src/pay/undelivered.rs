@@ -1,9 +1,10 @@
 //! The states of a stored notice, and how operators change them.
 
 use bson::{Document, doc};
-use yunbase_base::state::notices::ALL_UNDONE;
+use yunbase_base::policy::Compatibility;
+use yunbase_base::state::notices::{ALL_UNDONE, PARTLY_UNDONE};
 
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::records::{ABANDONED_MS, NOTICES};
 use crate::{Context, Wechat};
 
@@ -23,6 +24,21 @@ pub(super) fn is_undone() -> Document {
     doc! { "due_ms": ABANDONED_MS, "undone_finish": { "$exists": true }, "ignores_refunds": false }
 }
 
+/// The filter for undone notices that are held, or whose new delivery has not ended.
+pub(crate) fn lacks_writes() -> Document {
+    let mut filter = is_undone();
+    filter.insert("due_ms", is_set());
+    filter
+}
+
+/// The filter for held notices whose writes were undone in only one collection.
+fn is_partly_undone() -> Document {
+    let mut filter = is_undone();
+    let reasons = doc! { "$gte": PARTLY_UNDONE, "$lt": format!("{PARTLY_UNDONE}{}", char::MAX) };
+    filter.insert("last_error", reasons);
+    filter
+}
+
 /// The filter for notices that were accepted or discarded. Scripts look for the undone ones among these.
 pub(crate) fn is_finished() -> Document {
     doc! { "$or": [{ "finished_at": { "$exists": true } }, is_undone()] }
@@ -37,10 +53,12 @@ fn selected(id: &str) -> Document {
 }
 
 impl Wechat {
-    /// Makes a finished notice due now. A payment is checked for refunds again. Returns whether there was one.
+    /// Makes a finished notice due now, or all undone ones. A payment is checked for refunds again. Returns whether there were any.
     pub(crate) async fn redeliver_notice(&self, context: &Context, id: &str) -> Result<bool> {
-        let mut filter = is_finished();
-        filter.insert("_id", id);
+        let filter = match id {
+            ALL_UNDONE => is_undone(),
+            _ => doc! { "_id": id, "$and": [is_finished()] },
+        };
         // Under the number of the last attempt, the call would only return its stored outcome.
         let update = doc! {
             "$set": { "due_ms": self.clock.now_unix_ms(), "ignores_refunds": false },
@@ -48,16 +66,24 @@ impl Wechat {
             "$inc": { "attempts": 1 },
         };
         self.collection(context, NOTICES)
-            .update(filter, update)
+            .update_all(filter, update)
             .await
     }
 
     /// Makes the selected notices due now. Returns whether there were any.
     pub(crate) async fn retry_notice(&self, context: &Context, id: &str) -> Result<bool> {
+        let notices = self.collection(context, NOTICES);
+        if self.map.compatibility(&context.env) >= Compatibility::V0_6 {
+            let repeating = doc! { "$and": [selected(id), is_partly_undone()] };
+            let count = notices.count(repeating).await?;
+            if count > 0 {
+                return Err(Error::NotConfigured(format!(
+                    "nothing was delivered, because for some notices ({count}) {PARTLY_UNDONE}; then confirm the delivery in the console, with `yunbase wechat notices --retry ID --yes`, or with `Payments/RedeliverPayNotice`"
+                )));
+            }
+        }
         let update = doc! { "$set": { "due_ms": self.clock.now_unix_ms() } };
-        self.collection(context, NOTICES)
-            .update_all(selected(id), update)
-            .await
+        notices.update_all(selected(id), update).await
     }
 
     /// Ends the delivery of the selected notices. Returns whether there were any.

@@ -200,3 +200,22 @@ async fn a_payment_that_a_lookup_finds_refunded_waits_for_the_operator() {
     );
     assert_eq!(shop.attempt(r#"{"errcode":0}"#).await, None);
 }
+
+#[tokio::test]
+async fn an_outage_hastens_the_lookups_of_orders_that_were_payable_at_their_last_one() {
+    let shop = Shop::new().await;
+    shop.respond(200, json!({ "trade_state": "NOTPAY" }));
+    let hastened = async || {
+        shop.wechat.hasten_lookups(&context(ENV)).await.unwrap();
+        shop.look_up().await.unwrap() == 0
+    };
+    // The request that places the order may still be under way.
+    assert!(!hastened().await);
+    assert!(hastened().await);
+    shop.database.pass(119 * 60_000);
+    shop.look_up().await;
+    shop.database.pass(118 * 60_000);
+    assert!(hastened().await);
+    shop.database.pass(10 * 60_000);
+    assert!(!hastened().await);
+}

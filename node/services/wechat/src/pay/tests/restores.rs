@@ -1,7 +1,8 @@
 //! Notices whose delivery a restore has undone.
 
 use bson::doc;
-use yunbase_base::state::notices::{ALL_UNDONE, Change, hold, void_attempts};
+use yunbase_base::policy::Preset;
+use yunbase_base::state::notices::{ALL_UNDONE, Change, PARTLY_UNDONE, hold, void_attempts};
 
 use super::holds::ACCEPT;
 use super::*;
@@ -134,4 +135,40 @@ async fn an_attempt_that_overlaps_a_restore_is_repeated() {
     assert_eq!(shop.status().await.undelivered_notices, 1);
     shop.attempt(ACCEPT).await;
     assert_eq!(shop.status().await.undelivered_notices, 0);
+}
+
+#[tokio::test]
+async fn at_the_newest_compatibility_timers_wait_until_undone_notices_are_delivered_or_discarded() {
+    let shop = Shop::delivered().await;
+    let holds_timers = || crate::holds_timers(shop.wechat.clone(), ENV.to_owned());
+    shop.restore().await;
+    assert!(!holds_timers().await);
+    (shop.database).set_policy(Preset::Open, &[("compatibility", "0.6")]);
+    assert!(holds_timers().await);
+    shop.retry_undone().await;
+    shop.attempt(THROW).await;
+    assert!(holds_timers().await);
+    shop.attempt(ACCEPT).await;
+    assert!(!holds_timers().await);
+
+    shop.restore().await;
+    shop.discard(ALL_UNDONE).await;
+    assert!(!holds_timers().await);
+}
+
+#[tokio::test]
+async fn at_the_newest_compatibility_only_a_redelivery_repeats_partly_undone_writes() {
+    let (shop, context) = (Shop::delivered().await, context(ENV));
+    (shop.database).set_policy(Preset::Open, &[("compatibility", "0.6")]);
+    for (id, reason) in [(ALL_UNDONE, ""), (PAYMENT, "; 另一个原因")] {
+        shop.restore().await;
+        let explain = doc! { "$set": { "last_error": format!("{PARTLY_UNDONE}{reason}") } };
+        shop.change((doc! {}, explain)).await;
+        let refusal = shop.wechat.retry_notice(&context, id).await.unwrap_err();
+        assert!(refusal.to_string().contains("RedeliverPayNotice"));
+        assert_eq!(shop.status().await.undone_notices, 1);
+        assert!(shop.wechat.redeliver_notice(&context, id).await.unwrap());
+        shop.attempt(ACCEPT).await;
+    }
+    assert_eq!(shop.calls_and_holds().await, (3, 0));
 }

@@ -5,7 +5,7 @@ use clap::Args;
 use serde_json::json;
 use yunbase_backup::Restore;
 use yunbase_base::policy::Compatibility;
-use yunbase_base::state::notices::ALL_UNDONE;
+use yunbase_base::state::notices::{ALL_UNDONE, PARTLY_UNDONE};
 use yunbase_client::proto::{
     DiscardPayNoticeRequest, ListPayNoticesRequest, PayNotice, RetryPayNoticeRequest,
 };
@@ -86,6 +86,7 @@ pub(super) async fn run(
         true => format!("{verb} all notices that a restore has undone"),
         false => format!("{verb} the notice {id}"),
     };
+    let mut is_repetition = args.redeliver.is_some();
     if args.retry.is_some() {
         let mut held = list(&mut service, &env, &args).await?;
         held.retain(|row| {
@@ -93,12 +94,12 @@ pub(super) async fn run(
                 && (is_all || row.get_str("id").is_ok_and(|own| own == id))
         });
         warn_of_later_orders(&held);
-        check_repetitions(target, &held, yes || shared.dry_run).await?;
+        is_repetition = check_repetitions(target, &held, yes || shared.dry_run).await?;
     }
     if shared.only_say(target, &action) {
         return Ok(());
     }
-    let found = if args.retry.is_some() {
+    let found = if args.retry.is_some() && !is_repetition {
         let id = id.clone();
         let request = RetryPayNoticeRequest { env, id };
         service.retry_pay_notice(request).await?.found
@@ -108,7 +109,7 @@ pub(super) async fn run(
             .acknowledge_pay_refusal(PayItemRequest { env, id })
             .await?
             .found
-    } else if args.redeliver.is_some() {
+    } else if is_repetition {
         let id = id.clone();
         let request = PayItemRequest { env, id };
         service.redeliver_pay_notice(request).await?.found
@@ -165,31 +166,28 @@ fn held_for<'a>(rows: &'a [Document], reason: &str) -> Vec<&'a str> {
 }
 
 /// Warns of the notices whose writes were undone only in part. From `compatibility` 0.6, their delivery needs a confirmation.
+/// Returns whether it has one, which the node takes in the form of a redelivery.
 async fn check_repetitions(
     target: &Environment,
     rows: &[Document],
     is_confirmed: bool,
-) -> Result<(), CliError> {
-    let numbers = held_for(rows, Restore::PARTLY_UNDONE);
+) -> Result<bool, CliError> {
+    let numbers = held_for(rows, PARTLY_UNDONE);
     if numbers.is_empty() {
-        return Ok(());
+        return Ok(false);
     }
     print_warning(format_args!(
-        "{}; this concerns the orders {}",
-        Restore::PARTLY_UNDONE,
+        "{PARTLY_UNDONE}; this concerns the orders {}",
         numbers.join(", ")
     ));
-    if is_confirmed {
-        return Ok(());
-    }
     let management = Management::of(&target.cluster).await?;
     let policy = management.policy(&target.env).await?;
     match compatibility(&policy).unwrap_or(Compatibility::NEWEST) >= Compatibility::V0_6 {
-        true => Err(CliError::new(
+        true if !is_confirmed => Err(CliError::new(
             Exit::Unsafe,
             "nothing was delivered; add --yes once each collection that the callbacks write is restored",
         )),
-        false => Ok(()),
+        needs_confirmation => Ok(needs_confirmation),
     }
 }
 
