@@ -1,5 +1,6 @@
 //! The `yunbase` command: the list of subcommands, and those that run or describe a node.
 
+mod chinese;
 pub mod config;
 mod examples;
 mod groups;
@@ -19,6 +20,7 @@ use clap::{Arg, ArgMatches, Args as _, Command, value_parser};
 use clap_complete::Shell;
 use yunbase_cli::exit::Exit;
 use yunbase_cli::failure::conclude;
+use yunbase_cli::language::Language;
 use yunbase_cli::{
     alert, backup, cluster, connect, db, dispatch, doctor, env, key, operators, policy, rules,
     status, storage, users,
@@ -26,6 +28,10 @@ use yunbase_cli::{
 use yunbase_project::{deploy, functions, init, site};
 
 fn command() -> Command {
+    command_in(Language::English)
+}
+
+fn command_in(language: Language) -> Command {
     let client = Command::new("yunbase")
         .about("Self-hosted Mini Program cloud: document database, file storage, functions and console in one binary")
         .version(env!("CARGO_PKG_VERSION"))
@@ -71,7 +77,11 @@ fn command() -> Command {
         .required(true)
         .value_parser(value_parser!(Shell));
     let completion = Command::new("completion").about("Print a shell completion script");
-    groups::add(examples::add(all.subcommand(completion.arg(shell))))
+    let mut all = examples::add(all.subcommand(completion.arg(shell)), language);
+    if language == Language::Chinese {
+        all = chinese::translate(all, "");
+    }
+    groups::add(all, language)
 }
 
 fn print_completion(matches: &ArgMatches) -> Exit {
@@ -87,7 +97,7 @@ fn print_completion(matches: &ArgMatches) -> Exit {
 
 /// Runs the command line of this process.
 pub fn run() -> Exit {
-    let matches = match command().try_get_matches() {
+    let matches = match command_in(Language::current()).try_get_matches() {
         Ok(matches) => matches,
         Err(error) => {
             let _ = error.print();

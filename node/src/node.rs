@@ -15,6 +15,7 @@ mod draining;
 pub(crate) mod functions;
 mod groups;
 pub(crate) mod membership;
+mod notes;
 mod opened;
 mod ports;
 pub(crate) mod preflight;

@@ -1,6 +1,7 @@
 //! The examples at the end of `--help`. Each command shows the examples that start with its name.
 
 use clap::Command;
+use yunbase_cli::language::Language;
 use yunbase_cli::output::shell;
 
 /// The commands that open the README. The top-level help shows only these.
@@ -51,6 +52,7 @@ const EXAMPLES: &[&str] = &[
     "dev --nodes 3 --detach",
     "dev --functions cloudfunctions",
     "dev stop",
+    "doctor --apply orders-29a9ca",
     "doctor --target https://api.example.com",
     "env move shop --group 3",
     "env create staging",
@@ -92,9 +94,10 @@ const EXAMPLES: &[&str] = &[
 ];
 
 /// Adds the examples to `program` and to all its subcommands.
-pub(super) fn add(program: Command) -> Command {
+pub(super) fn add(program: Command, language: Language) -> Command {
+    let heading = language.pick("First steps:", "第一步：");
     program
-        .after_help(format!("First steps:\n  {}", FIRST_STEPS.join("\n  ")))
+        .after_help(format!("{heading}\n  {}", FIRST_STEPS.join("\n  ")))
         .mut_subcommands(|command| add_to(command, ""))
 }
 

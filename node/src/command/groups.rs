@@ -2,25 +2,29 @@
 //! separately into the help template. Parsing, completion and suggestions do not depend on the groups.
 
 use clap::Command;
+use yunbase_cli::language::Language;
 
-/// Each heading with its commands, in the order shown.
+/// Each heading, in English and Chinese, with its commands, in the order shown.
 #[rustfmt::skip]
-const GROUPS: [(&str, &[&str]); 5] = [
-    ("Start", &["init", "dev", "deploy", "migrate"]),
-    ("Build", &["db", "fn", "storage", "site", "wechat", "service", "ai", "form", "trace", "mcp"]),
-    ("Access", &["user", "auth", "rules", "policy", "key", "operator", "login", "logout", "whoami", "audit"]),
-    ("Operate", &["setup", "serve", "config", "status", "doctor", "alert", "env", "backup", "recovery", "cluster", "cert"]),
-    ("Other", &["bench", "completion", "help"]),
+const GROUPS: [([&str; 2], &[&str]); 5] = [
+    (["Start", "入门"], &["init", "dev", "deploy", "migrate"]),
+    (["Build", "开发"], &["db", "fn", "storage", "site", "wechat", "service", "ai", "form", "trace", "mcp"]),
+    (["Access", "权限"], &["user", "auth", "rules", "policy", "key", "operator", "login", "logout", "whoami", "audit"]),
+    (["Operate", "运维"], &["setup", "serve", "config", "status", "doctor", "alert", "env", "backup", "recovery", "cluster", "cert"]),
+    (["Other", "其他"], &["bench", "completion", "help"]),
 ];
 
 /// Makes the help of `program` list its commands by group.
-pub(super) fn add(program: Command) -> Command {
+pub(super) fn add(program: Command, language: Language) -> Command {
     let style = *program.get_styles().get_header();
     let names = GROUPS.iter().flat_map(|(_, names)| *names);
     let width = names.map(|name| name.len()).max().unwrap_or_default();
     let mut template = "{about}\n\n{usage-heading} {usage}\n\n".to_owned();
-    for (heading, names) in GROUPS {
-        let rows = names.iter().filter_map(|name| row(&program, name, width));
+    for ([english, chinese], names) in GROUPS {
+        let heading = language.pick(english, chinese);
+        let rows = names
+            .iter()
+            .filter_map(|name| row(&program, name, width, language));
         let group = Command::new(heading)
             .disable_help_subcommand(true)
             .subcommands(rows)
@@ -33,11 +37,14 @@ pub(super) fn add(program: Command) -> Command {
 }
 
 /// The line of a command, unless it is hidden on this system. Padding the name aligns all groups.
-fn row(program: &Command, name: &str, width: usize) -> Option<Command> {
+fn row(program: &Command, name: &str, width: usize, language: Language) -> Option<Command> {
     let row = Command::new(format!("{name:width$}"));
     if name == "help" {
         // clap adds this command only when it parses.
-        return Some(row.about("Print this message or the help of a command"));
+        return Some(row.about(language.pick(
+            "Print this message or the help of a command",
+            "显示本帮助或某个命令的帮助",
+        )));
     }
     let command = program.find_subcommand(name)?;
     let about = command.get_about().cloned().unwrap_or_default();

@@ -56,7 +56,7 @@ use yunbase_upstreams::Upstreams;
 use super::ports::Ports;
 use super::replication::Replication;
 use super::services::Services;
-use super::{certificate, sites, wechat};
+use super::{certificate, notes, sites, wechat};
 use crate::console;
 use crate::metrics::{NodeHealth, Traffic, Wanted};
 
@@ -144,7 +144,8 @@ fn routes(
 ) -> anyhow::Result<(axum::Router, Arc<gateway::OverloadControl>)> {
     let links = Links::of_cluster(node.map.clone());
     let access = StorageAccess::new(node.fail_fast(), node.config.request_timeout)
-        .with_policies(node.map.clone());
+        .with_policies(node.map.clone())
+        .with_observer(notes::file_observer(node));
     let files = FileService::new(services.files.clone(), links, access);
     let members = MemberOrigins::new(node.map.clone());
     let authenticator = authenticator(node, services);
@@ -198,6 +199,7 @@ fn routes(
         services.functions.http(),
         Arc::new(node.map.clone()),
     );
+    let for_apps = notes::with_missing_paths(node, for_apps);
     let transfers = Transfers::new(
         authenticator.clone(),
         Enforced::new(services.enforcer.clone(), Arc::new(node.handle())),

@@ -159,7 +159,6 @@ test('doctor lists the refusals of all nodes until they are fixed, and never off
   await cli('rules', 'set', '_sys.files', 'private');
   await cli('policy', 'preset', 'production');
   await cli('policy', 'set', 'invoke.r-paid=false', 'invoke.r-order=false');
-  const before = doctor('C');
 
   for (const { db } of urls.map(() => launch())) await errorOf(db.collection('r-likes').get());
   await new Promise((onError) => phone.db.collection('r-goods').where({}).watch({ onChange() {}, onError }));
@@ -181,11 +180,9 @@ test('doctor lists the refusals of all nodes until they are fixed, and never off
     'keep_closed r-paid 1',
   ]);
   const [english, chinese] = [doctor('C'), doctor('zh_CN.UTF-8')];
-  const findings = ({ status, stdout }) => [status, stdout.split('\n').filter((line) => line.includes(env))];
-  assert.deepEqual(findings(english), findings(before));
-  assert.ok(english.stderr.includes(`fix: create the collection: yunbase db collection create r-likes --env ${env}`), english.stderr);
-  assert.ok(chinese.stderr.includes(`处理：部署云函数：yunbase deploy --only r-new --env ${env}`), chinese.stderr);
-  assert.doesNotMatch(english.stderr + JSON.stringify(await trace(forged.requestID)), /invoke\.r-paid=|`this`/);
+  assert.ok(english.stdout.includes(`fix: create the collection: yunbase db collection create r-likes --env ${env}`), english.stdout);
+  assert.ok(chinese.stdout.includes(`处理：部署云函数：yunbase deploy --only r-new --env ${env}`), chinese.stdout);
+  assert.doesNotMatch(english.stdout + JSON.stringify(await trace(forged.requestID)), /invoke\.r-paid=|`this`/);
 
   await cli('db', 'collection', 'create', 'r-likes');
   await deploy({ 'r-new': '() => 1' });

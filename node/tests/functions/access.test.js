@@ -210,6 +210,9 @@ test('code senders, and push handlers and payment callbacks that accept any even
   assert.deepEqual([await routed('paid', ann), await routed('lookup', ann), await routed('paid', KEY)], ['PERMISSION_DENIED', 'no-1', { outTradeNo: 'no-1' }]);
   assert.equal((await call('unmarked', ann)).body, 200);
   assert.deepEqual(await openFunctions(), ['pay_callback_open checkout']);
+  // Closing it would break the purchase.
+  assert.match((await cluster.attempt(['doctor', '-o', 'table'])).stdout,
+    /callback `checkout` .*\n {2}fix: if pages call it, .*"checkout": \{"callers": \["@users", "@wechat"\]\}/);
 
   await cluster.cli('policy', 'set', 'invoke_triggered=true');
   assert.match(await warningsOf(...setSender), /users can call the code sender `sender`/);

@@ -182,6 +182,9 @@ struct DeleteArgs {
 impl DbCommand {
     /// Carries out the command.
     pub async fn run(self) -> Exit {
+        if matches!(self.verb, Verb::Run(_)) {
+            crate::language::Language::select(self.shared.output.output);
+        }
         conclude(self.try_run().await)
     }
 

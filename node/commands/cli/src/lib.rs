@@ -45,11 +45,14 @@ pub mod output;
 pub mod permission;
 pub mod policy;
 mod progress;
+#[doc(hidden)]
+pub mod project_edit;
 pub mod recovery;
 mod replica_digests;
 mod retries;
 pub mod rollback;
 pub mod rules;
+mod running_app;
 pub mod sharing;
 pub mod status;
 pub mod storage;

@@ -24,6 +24,17 @@ pub fn shown(ms: i64) -> String {
         .unwrap_or_else(|_| ms.to_string())
 }
 
+/// The same for a person, in the local time zone.
+pub(crate) fn local(ms: i64) -> String {
+    match jiff::Timestamp::from_millisecond(ms) {
+        Ok(time) => (time
+            .to_zoned_datetime(jiff::tz::TimeZone::system())
+            .strftime("%F %T%.3f %Z"))
+        .to_string(),
+        Err(_) => ms.to_string(),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -61,7 +61,8 @@ enum Verb {
 struct SetArgs {
     /// Collection name; `_sys.files` selects the rules for files
     collection: String,
-    /// Permission mode
+    /// Permission mode, in lower or upper case
+    #[arg(ignore_case = true)]
     mode: Mode,
     /// For custom: `{"read": ..., "write": ..., "create": ..., "update": ..., "delete": ...}`
     #[arg(long, conflicts_with = "file")]

@@ -18,7 +18,7 @@ use crate::environment::{Environment, EnvironmentArgs};
 use crate::exit::Exit;
 use crate::failure::{CliError, conclude};
 use crate::language::{Language, translated};
-use crate::moment::shown;
+use crate::moment::{local, shown};
 use crate::output::{Format, OutputArgs, Printed, line, plain, print_note};
 use crate::say;
 
@@ -170,7 +170,7 @@ pub(crate) fn text(trace: &Trace, env: &str) -> String {
                     "{} at {} on node {}",
                     "{}，{}，节点 {}",
                     span.request_id,
-                    shown(span.started_at_ms),
+                    local(span.started_at_ms),
                     span.node
                 ),
             );
@@ -202,7 +202,7 @@ pub(crate) fn text(trace: &Trace, env: &str) -> String {
             "function {} {} at {}",
             call.function,
             call.outcome,
-            shown(call.started_at_ms)
+            local(call.started_at_ms)
         );
         lines.push(plain(&format!("{head} {}", call.message)));
         lines.extend(

@@ -1,4 +1,4 @@
-//! Recent activity of a node: request figures over time, slow queries, function statistics, traces and cluster events.
+//! Recent activity of a node: request figures over time, slow queries, function statistics, traces, notes and cluster events.
 //!
 //! Handlers report each finished request to the [`Recorder`], which counts it without a lock. The counts are sampled
 //! every five seconds into histories of three resolutions. A node that is queried adds the figures of the other nodes

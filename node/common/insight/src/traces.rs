@@ -3,6 +3,7 @@
 //! Failures have their own memory, so that successful calls never push them out. A span names the function call that made it, and a
 //! trace is found by following these names.
 
+mod notes;
 mod peers;
 mod refusals;
 mod ring;
@@ -25,8 +26,12 @@ use yunbase_base::retention;
 pub use yunbase_proto::Span;
 use yunbase_proto::Trace;
 
-pub use self::peers::{SpansRequest, forget_on_peers, of_peers, refusals_of_peers, serve_peers};
-pub use self::refusals::{CONDITION, CONNECT, USER_INFO};
+use self::notes::Book;
+pub use self::notes::{CALL, SERVER};
+pub use self::peers::{
+    Note, Notes, SpansRequest, forget_on_peers, of_peers, refusals_of_peers, serve_peers,
+};
+pub use self::refusals::{CONDITION, CONNECT, PATH, SITE_PATH, THROWN, USER_INFO};
 use self::ring::Rings;
 use self::scans::Waiters;
 
@@ -62,6 +67,7 @@ pub struct Traces {
     pub waiters: Waiters,
     failures: Mutex<Rings>,
     others: Mutex<Rings>,
+    book: Book,
     /// The policies, and whether this is a development node.
     settings: OnceLock<(SharedMap, bool)>,
 }
@@ -73,6 +79,7 @@ impl Traces {
             waiters: Waiters::default(),
             failures: Mutex::new(Rings::new(BYTES_MAX)),
             others: Mutex::new(Rings::new(BYTES_MAX)),
+            book: Book::default(),
             settings: OnceLock::new(),
         }
     }
@@ -112,6 +119,9 @@ impl Traces {
             shorten(name, NAME_BYTES_MAX);
         }
         shorten(&mut span.message, MESSAGE_BYTES_MAX);
+        if self.is_development() {
+            self.book.follow(env, &span, now_ms);
+        }
         if !has_failed(&span) {
             return self.others.lock().push(env, Arc::new(span));
         }
@@ -135,10 +145,12 @@ impl Traces {
         for rings in [&self.failures, &self.others] {
             rings.lock().drop_before(created_ms);
         }
+        self.book.drop_before(created_ms);
     }
 
     /// Removes the spans of these users, and of the requests and calls that their calls made.
     pub fn forget(&self, env: &str, uids: &[String]) {
+        self.book.forget(env, uids);
         let mut all = Vec::new();
         for rings in [&self.failures, &self.others] {
             rings.lock().copy_to(env, &mut all);
@@ -162,11 +174,11 @@ impl Traces {
 
     /// Frees the memory of the spans that are too old to be returned.
     pub fn expire(&self, now_ms: i64) {
+        let limit_ms = |_: &str| now_ms - retention::limited_ms(LIFE_MS);
         for rings in [&self.failures, &self.others] {
-            rings
-                .lock()
-                .drop_before(|_| now_ms - retention::limited_ms(LIFE_MS));
+            rings.lock().drop_before(limit_ms);
         }
+        self.book.drop_before(limit_ms);
     }
 
     /// The spans that `request` asks for.

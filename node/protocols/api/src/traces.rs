@@ -1,7 +1,10 @@
 //! The gRPC service `Traces`: joins the spans of all nodes with the function log and the access rules.
 
+mod edits;
 mod fix;
+mod outcomes;
 mod refusals;
+mod running;
 mod unfixed;
 
 use std::cmp::Reverse;
@@ -302,18 +305,29 @@ impl Traces for TraceService {
         let (_, scope) = self.admit(&request, "Traces/ListRefusals", env).await?;
         let mut silent = self.other_nodes();
         let mut spans = self.recorder.traces.refusals(env, now_ms());
-        for (node, part) in refusals_of_peers(&self.others, env).await {
+        let mut notes = vec![self.recorder.traces.notes(env, now_ms())];
+        for (node, part, noted) in refusals_of_peers(&self.others, env).await {
             silent.remove(&node);
             spans.extend(part);
+            notes.push(noted);
         }
+        let is_development = self.recorder.traces.is_development();
         spans.retain_mut(|(span, _)| {
             fix::name(span);
+            if is_development {
+                fix::name_failure(span);
+            }
             refusals::LISTED.contains(&span.fix.as_str())
         });
         let unfixed = Box::pin(self.unfixed(&scope, spans)).await;
         let unfixed = unfixed.map_err(|failure| status_of(failure, &scope.request_id))?;
         let (refusals, omitted) = refusals::list(&unfixed);
+        let app = match is_development && self.recorder.traces.is_on(env) {
+            true => Box::pin(self.running_app(&scope, &notes)).await.map(Some),
+            false => Ok(None),
+        };
         Ok(Response::new(ListRefusalsResponse {
+            app: app.map_err(|failure| status_of(failure, &scope.request_id))?,
             refusals,
             omitted,
             silent_nodes: silent.into_iter().collect(),

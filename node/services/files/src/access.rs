@@ -38,6 +38,10 @@ use crate::path::FilePath;
 use crate::reader::Reader;
 use crate::record::FileRecord;
 
+/// Gets each decision of the rules: the environment, the user, the action, the file if it exists, and the reason of a refusal.
+#[doc(hidden)]
+pub type Observer = dyn Fn(&str, &EndUser, Action, Option<&FileRecord>, Option<&str>) + Send + Sync;
+
 /// The rules of files of all environments.
 #[derive(Clone)]
 pub struct StorageAccess {
@@ -51,6 +55,7 @@ pub struct StorageAccess {
     map: SharedMap,
     /// Checks the credentials behind upload tickets and view tokens.
     pub(crate) issuers: Arc<OnceLock<Arc<dyn Issuers>>>,
+    observer: Option<Arc<Observer>>,
 }
 
 impl StorageAccess {
@@ -63,12 +68,19 @@ impl StorageAccess {
             timeout,
             map: SharedMap::default(),
             issuers: Arc::default(),
+            observer: None,
         }
     }
 
     /// Also applies the setting `unsigned_file_urls` of the policies in `map`.
     pub fn with_policies(self, map: SharedMap) -> Self {
         Self { map, ..self }
+    }
+
+    /// Reports the requests of end users to `observer`.
+    #[doc(hidden)]
+    pub fn with_observer(self, observer: Option<Arc<Observer>>) -> Self {
+        Self { observer, ..self }
     }
 
     /// Refuses what `caller` may not do with the file at `path`, which is `record` if there is one.
@@ -82,11 +94,34 @@ impl StorageAccess {
     ) -> StorageResult<()> {
         match caller {
             Caller::Administrator { .. } | Caller::System => Ok(()),
-            Caller::User(user) => {
-                let rules = self.rules(scope).await?;
-                self.judge(scope, &rules, user, action, path, record).await
+            Caller::User(user) => self.check_user(scope, user, action, path, record).await,
+        }
+    }
+
+    /// Refuses a request of `user` that the current rules do not allow.
+    pub(crate) async fn check_user(
+        &self,
+        scope: &Scope,
+        user: &EndUser,
+        action: Action,
+        path: &FilePath,
+        record: Option<&FileRecord>,
+    ) -> StorageResult<()> {
+        let rules = self.rules(scope).await?;
+        let judged = self.judge(scope, &rules, user, action, path, record).await;
+        // No rule opens a private file.
+        if let Some(observer) = &self.observer
+            && !record.is_some_and(FileRecord::is_private)
+        {
+            match &judged {
+                Ok(()) => observer(&scope.env, user, action, record, None),
+                Err(StorageError::Denied(why)) => {
+                    observer(&scope.env, user, action, record, Some(why));
+                }
+                Err(_) => {}
             }
         }
+        judged
     }
 
     /// Refuses what `user` may not do under `rules`.

@@ -76,8 +76,7 @@ impl<'a> Reader<'a> {
         match self {
             Self::Administrator | Self::SignedUrl | Self::Anyone(_) => {}
             Self::User(access, user) => {
-                let rules = access.rules(scope).await?;
-                let judged = access.judge(scope, &rules, user, Action::Read, path, Some(&record));
+                let judged = access.check_user(scope, user, Action::Read, path, Some(&record));
                 judged.await?;
             }
             Self::LastingLink(_, link) => {

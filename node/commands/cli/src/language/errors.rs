@@ -24,6 +24,7 @@ const DEPTH_MAX: usize = 8;
 const OWN: &[(&str, &str)] = &[
     // Connections.
     ("{cause} [request {id}]", "{{cause}} [请求 {{id}}]"),
+    ("{cause} (request {id})", "{{cause}}（请求 {{id}}）"),
     ("{cause} (it may have taken effect)", "{{cause}}（操作可能已经生效）"),
     ("{cause} (tried for {time})", "{{cause}}（已尝试 {{time}}）"),
     ("cannot connect to {url}: {reason}", "无法连接 {{url}}：{{reason}}"),
@@ -43,6 +44,17 @@ const OWN: &[(&str, &str)] = &[
     ("expected value", "这里应为一个值"),
     ("key must be a string", "字段名必须放在英文双引号中"),
     ("unknown policy setting `{name}`; use {rule} or one of {names}", "未知的策略设置 `{{name}}`；请使用 {{rule}} 或以下之一：{{names}}"),
+    // Access rules.
+    ("collection '{collection}' does not allow `{action}` by end users ({mode})", "集合 {{collection}} 的安全规则（{{mode}}）不允许用户执行 {{action}}"),
+    ("collection '{collection}' does not allow `{action}` by visitors who are not signed in ({mode})", "集合 {{collection}} 的安全规则（{{mode}}）不允许未登录的访客执行 {{action}}"),
+    ("rule `{action}` of collection '{collection}' is not satisfied by this request: {rule}", "此请求不满足集合 {{collection}} 的 {{action}} 规则：{{rule}}"),
+    ("the query must contain the condition `{condition}` required by a rule of collection '{collection}'", "集合 {{collection}} 的安全规则要求查询包含条件 `{{condition}}`"),
+    ("the access rules of collection '{collection}' do not allow this request on a document that it matches", "集合 {{collection}} 的安全规则不允许对匹配到的文档执行此请求"),
+    ("the access rules of collection '{collection}' do not allow the document that would result from this update", "集合 {{collection}} 的安全规则不允许更新后的文档"),
+    ("the access rules of collection '{collection}' do not allow the document that this request creates", "集合 {{collection}} 的安全规则不允许此请求创建的文档"),
+    ("the rule `{setting}` does not allow this user to call `{function}`", "调用规则 {{setting}} 不允许该用户调用 {{function}}"),
+    ("the rule `{setting}` does not allow a caller who is not signed in to call `{function}`", "调用规则 {{setting}} 不允许未登录的调用方调用 {{function}}"),
+    ("denied by the storage rules: {reason}", "被文件规则拒绝：{{reason}}"),
     // Functions.
     ("the function has no module {module}: looked for {files} in the package root", "云函数缺少模块 {{module}}：其根目录中没有 {{files}}"),
     ("the function has no module {module}: looked for {files} in the package root; found {file}: compile it to JavaScript first", "云函数缺少模块 {{module}}：其根目录中没有 {{files}}；请先把 {{file}} 编译为 JavaScript"),

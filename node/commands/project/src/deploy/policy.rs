@@ -68,15 +68,7 @@ impl PolicyPlan {
         let after = tried?;
         warn_of_widened_lists(&before, &after);
         request.dry_run = false;
-        let changed = policy::differences(&before, &after).into_iter();
-        let changed =
-            changed.map(|(name, _, to)| format!("\n    {name} = {}", to.unwrap_or_default()));
-        let text = say!(
-            "apply the {} policy{}",
-            "应用 {} 策略{}",
-            after.preset,
-            changed.collect::<String>()
-        );
+        let text = describe(&before, &after, &environment.env);
         let change = (after != before).then_some((request, text));
         let word = change.as_ref().map_or("unchanged", |_| "changed");
         let row = Some(json!({ "kind": "policy", "name": after.preset, "change": word }));
@@ -108,6 +100,39 @@ impl PolicyPlan {
         management.warn_of_open_functions(&environment.env).await;
         Ok(())
     }
+}
+
+/// Lists the changed settings. Those that only follow from a new preset are counted, and the preset is explained.
+fn describe(before: &Policy, after: &Policy, env: &str) -> String {
+    let is_own = |name: &str| {
+        before.preset == after.preset || setting(after, name).is_none_or(|one| one.overridden)
+    };
+    let (own, implied): (Vec<_>, Vec<_>) =
+        (policy::differences(before, after).into_iter()).partition(|(name, ..)| is_own(name));
+    let mut text = say!("apply the {} policy", "应用 {} 策略", after.preset);
+    if before.preset != after.preset {
+        text += &match after.preset == Preset::Production.as_str() {
+            true => say!(
+                ": by default no anonymous users, no open sign-up, and quotas for each user",
+                "：默认不允许匿名登录和自行注册，每位用户都有配额"
+            ),
+            false => say!(
+                ": by default anybody can sign in and call functions, without quotas",
+                "：默认任何人都能登录和调用云函数，没有配额"
+            ),
+        };
+    }
+    for (name, _, to) in own {
+        text += &format!("\n    {name} = {}", to.unwrap_or_default());
+    }
+    if !implied.is_empty() {
+        text += &say!(
+            "\n    {} more settings follow from these; see `yunbase policy show --env {env}`",
+            "\n    另有 {} 项设置随之改变；详见 `yunbase policy show --env {env}`",
+            implied.len()
+        );
+    }
+    text
 }
 
 fn declared(project: &Project) -> Result<Declared, CliError> {

@@ -85,6 +85,7 @@ impl NewArgs {
             change,
         } = self;
         check_name(&name)?;
+        let is_in_project = dir.is_none() && Path::new(crate::deploy::PROJECT_FILE).is_file();
         let dir = match dir {
             Some(dir) => dir,
             None => root_for_new(Path::new(""))?,
@@ -121,11 +122,14 @@ impl NewArgs {
                 folder.display()
             ))
         })?;
-        sayln!(
-            "deploy it with: yunbase fn deploy {}",
-            "部署命令：yunbase fn deploy {}",
-            yunbase_cli::output::shell::word(&folder)
-        );
+        let command = match is_in_project {
+            true => "yunbase deploy".to_owned(),
+            false => format!(
+                "yunbase fn deploy {}",
+                yunbase_cli::output::shell::word(&folder)
+            ),
+        };
+        sayln!("deploy it with: {command}", "部署命令：{command}");
         Ok(Printed::Value(
             json!({ "function": name, "folder": folder.display().to_string() }),
         ))

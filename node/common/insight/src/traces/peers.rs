@@ -10,10 +10,10 @@ use yunbase_base::cluster::map::SharedMap;
 use yunbase_net::peers::PeerAuth;
 use yunbase_proto::{Span, Trace};
 
-pub use self::proto::SpansRequest;
 use self::proto::spans_client::SpansClient;
 use self::proto::spans_server::{Spans, SpansServer};
 use self::proto::{ForgetRequest, ForgetResponse, SpansResponse};
+pub use self::proto::{Note, Notes, SpansRequest};
 use crate::limits::MESSAGE_BYTES_MAX;
 use crate::{InsightPeers, Recorder};
 
@@ -29,21 +29,25 @@ mod proto {
     tonic::include_proto!("yunbase.peer.v1");
 }
 
+/// Spans, each with the number of requests that it stands for.
+type Counted = Vec<(Span, u32)>;
+
 /// The spans of the other nodes that respond, with the id of each node.
 pub async fn of_peers(peers: &InsightPeers, query: &SpansRequest) -> Vec<(u64, Trace)> {
     let answers = ask(peers, query).await.into_iter();
     answers.map(|(node, trace, _)| (node, trace)).collect()
 }
 
-/// [`super::Traces::refusals`] of the other nodes that respond. An older node returns other failures too.
-pub async fn refusals_of_peers(peers: &InsightPeers, env: &str) -> Vec<(u64, Vec<(Span, u32)>)> {
+/// [`super::Traces::refusals`] and the notes of the other nodes that respond. An older node returns other failures too.
+pub async fn refusals_of_peers(peers: &InsightPeers, env: &str) -> Vec<(u64, Counted, Notes)> {
     let query = SpansRequest {
         env: env.to_owned(),
         refusals: true,
         ..SpansRequest::default()
     };
     let answers = ask(peers, &query).await.into_iter();
-    let counted = answers.map(|(node, mut trace, mut counts)| {
+    let counted = answers.map(|(node, mut trace, response)| {
+        let (mut counts, notes) = (response.counts, response.notes.unwrap_or_default());
         if counts.is_empty() {
             // An older node returns both the call of a function and its request.
             trace
@@ -51,12 +55,12 @@ pub async fn refusals_of_peers(peers: &InsightPeers, env: &str) -> Vec<(u64, Vec
                 .retain(|span| !span.action.starts_with("functions."));
             counts.resize(trace.spans.len(), 1);
         }
-        (node, trace.spans.into_iter().zip(counts).collect())
+        (node, trace.spans.into_iter().zip(counts).collect(), notes)
     });
     counted.collect()
 }
 
-async fn ask(peers: &InsightPeers, query: &SpansRequest) -> Vec<(u64, Trace, Vec<u32>)> {
+async fn ask(peers: &InsightPeers, query: &SpansRequest) -> Vec<(u64, Trace, SpansResponse)> {
     let answers = peers.ask_by(|channel| {
         let (mut client, query) = (
             SpansClient::new(channel).max_decoding_message_size(MESSAGE_BYTES_MAX),
@@ -65,11 +69,7 @@ async fn ask(peers: &InsightPeers, query: &SpansRequest) -> Vec<(u64, Trace, Vec
         async move { client.find(query).await }
     });
     let decoded = |(node, response): (u64, SpansResponse)| {
-        Some((
-            node,
-            Trace::decode(&*response.answer).ok()?,
-            response.counts,
-        ))
+        Some((node, Trace::decode(&*response.answer).ok()?, response))
     };
     answers.await.into_iter().filter_map(decoded).collect()
 }
@@ -117,7 +117,12 @@ impl Spans for PeerService {
             (traces.find(query, now_ms()), Vec::new())
         };
         let answer = trace.encode_to_vec();
-        Ok(Response::new(SpansResponse { answer, counts }))
+        let notes = query.refusals.then(|| traces.notes(&query.env, now_ms()));
+        Ok(Response::new(SpansResponse {
+            answer,
+            counts,
+            notes,
+        }))
     }
 
     async fn forget(

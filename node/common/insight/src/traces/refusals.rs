@@ -16,6 +16,16 @@ pub const CONNECT: &str = "connect";
 pub const USER_INFO: &str = "userInfo";
 /// The action of a function's database condition that was undefined.
 pub const CONDITION: &str = "condition";
+/// The action of a request for a path that no function has. The gateway names every request for a function's path so.
+pub const PATH: &str = "functions.http";
+/// The action of a request for a path that neither the site nor a function has. Only a development node records it.
+pub const SITE_PATH: &str = "site";
+/// The codes of a function whose own code has failed.
+pub const THROWN: [&str; 3] = [
+    ErrorCode::FunctionInvocationFailed.as_str(),
+    ErrorCode::FunctionMemoryLimitExceeded.as_str(),
+    ErrorCode::FunctionTimeLimitExceeded.as_str(),
+];
 /// The code of a blocked connection, as the function sees it.
 const BLOCKED: &str = "EACCES";
 const CODES: [&str; 6] = [
@@ -71,11 +81,20 @@ impl Traces {
     }
 
     /// The latest of each set of equal refusals, without payloads, and the size of that set. Newest first.
+    ///
+    /// A development node adds missing paths, and the functions that threw without a listed cause.
     pub fn refusals(&self, env: &str, now_ms: i64) -> Vec<(Span, u32)> {
         let mut all = Vec::new();
         self.failures.lock().copy_to(env, &mut all);
         let since_ms = now_ms - retention::limited_ms(LIFE_MS);
-        all.retain(|span| span.started_at_ms >= since_ms && CODES.contains(&span.code.as_str()));
+        let is_listed = |span: &Span| {
+            let is_thrown = span.action == FUNCTION && THROWN.contains(&span.code.as_str());
+            let is_missing = span.code == ErrorCode::PathNotFound.as_str();
+            CODES.contains(&span.code.as_str())
+                || (self.is_development() && (is_thrown || is_missing))
+        };
+        all.retain(|span| span.started_at_ms >= since_ms && is_listed(span));
+        let explained: HashSet<_> = all.iter().map(|span| &span.parent_id).collect();
         let calls = all.iter().filter(|span| span.action == FUNCTION);
         let calls: HashSet<_> = calls.map(|span| (&span.request_id, &span.code)).collect();
         let mut found: Vec<(Span, u32)> = Vec::new();
@@ -83,6 +102,9 @@ impl Traces {
         for span in all.iter().rev() {
             // The gateway also records a request whose function call failed.
             if span.action != FUNCTION && calls.contains(&(&span.request_id, &span.code)) {
+                continue;
+            }
+            if THROWN.contains(&span.code.as_str()) && explained.contains(&span.call_id) {
                 continue;
             }
             let is_file = span.code == ErrorCode::StorageExceedAuthority.as_str();

@@ -124,26 +124,30 @@ async fn has_record(
     Ok(!found.await?.0.is_empty())
 }
 
+/// The first advice must not break an app whose pages call the function too.
 fn of_handler(env: &str, name: &str, handler: Handler) -> Issue {
-    let (check, role, otherwise) = match handler {
+    let declare = |source: &str| {
+        format!(
+            "if pages call it, trust an event only if SOURCE is `{source}`, and put {} into `functions` of yunbase.json; otherwise list only \"{WECHAT}\"; then deploy",
+            declaration(name, [USERS, WECHAT])
+        )
+    };
+    let (check, role, fix) = match handler {
         Handler::CodeSender => (
             "code_sender_open",
             "code sender",
-            "if it checks SOURCE, give it a rule of its own",
+            format!(
+                "run `yunbase policy set invoke.{name}=false --env {env}`; if it checks SOURCE, give it a rule of its own"
+            ),
         ),
-        Handler::Push => (
-            "push_handler_open",
-            "push handler",
-            "if users need it, accept a message only if SOURCE is `wx_push`",
-        ),
+        Handler::Push => ("push_handler_open", "push handler", declare("wx_push")),
         Handler::Payment => (
             "pay_callback_open",
             "payment callback",
-            "if users need it, accept a notice only if SOURCE is `wx_paycallback`",
+            declare("wx_paycallback"),
         ),
     };
     let problem = format!("users can call the {role} `{name}` with a forged event");
-    let fix = format!("run `yunbase policy set invoke.{name}=false --env {env}`; {otherwise}");
     Issue::new(check, problem, fix).about(name)
 }
 

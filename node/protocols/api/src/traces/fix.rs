@@ -4,7 +4,7 @@
 use yunbase_base::call::is_system;
 use yunbase_base::collections::FILES;
 use yunbase_base::error_code::ErrorCode;
-use yunbase_insight::traces::{CONDITION, CONNECT, FUNCTION};
+use yunbase_insight::traces::{CONDITION, CONNECT, FUNCTION, PATH, SITE_PATH, THROWN};
 use yunbase_proto::Span;
 
 pub(super) const CREATE_COLLECTION: &str = "create_collection";
@@ -20,6 +20,9 @@ pub(super) const ALLOW_HOST: &str = "allow_host";
 pub(super) const ALLOW_NETWORK: &str = "allow_network";
 pub(super) const MAIL_PORT: &str = "change_mail_port";
 pub(super) const KEEP_BLOCKED: &str = "keep_blocked";
+pub(super) const REPAIR_FUNCTION: &str = "repair_function";
+pub(super) const FUNCTION_PATH: &str = "add_function_path";
+pub(super) const SITE_FILE: &str = "add_site_path";
 
 /// Parts of the messages with which the database asks for an index. These errors have no code of their own.
 const INDEX_HINTS: [&str; 3] = ["add an index", "2dsphere index", "text index"];
@@ -39,6 +42,18 @@ pub(super) fn name(span: &mut Span) {
     if fix == KEEP_BLOCKED {
         cut_way_to_open(&mut span.message);
     }
+}
+
+/// The same for the failures that only a development cluster lists. A trace has no fix for them.
+pub(super) fn name_failure(span: &mut Span) {
+    let is_missing = span.code == ErrorCode::PathNotFound.as_str() && span.target.starts_with('/');
+    let fix = match span.action.as_str() {
+        FUNCTION if THROWN.contains(&span.code.as_str()) => REPAIR_FUNCTION,
+        PATH if is_missing => FUNCTION_PATH,
+        SITE_PATH if is_missing => SITE_FILE,
+        _ => return,
+    };
+    (span.fix, span.subject) = (fix.to_owned(), span.target.clone());
 }
 
 pub(super) fn cut_way_to_open(message: &mut String) {

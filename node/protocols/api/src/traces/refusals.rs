@@ -6,14 +6,17 @@ use std::collections::BTreeMap;
 use yunbase_base::audit::record::bounded;
 use yunbase_base::call::LoginType;
 use yunbase_insight::traces::FUNCTION;
-use yunbase_proto::{Refusal, Span};
+use yunbase_proto::{ProjectEdit, Refusal, Span};
 
-use super::fix;
+use super::{edits, fix};
 
 /// The fixes that are listed, in their order. Those that change nothing come last.
-pub(super) const LISTED: [&str; 13] = [
+pub(super) const LISTED: [&str; 16] = [
     fix::CREATE_COLLECTION,
     fix::DEPLOY_FUNCTION,
+    fix::REPAIR_FUNCTION,
+    fix::FUNCTION_PATH,
+    fix::SITE_FILE,
     fix::RULES,
     fix::FILE_RULES,
     fix::CHANGE_REQUEST,
@@ -39,6 +42,8 @@ pub(super) struct Refused {
     pub(super) is_closed: bool,
     /// Whether a collection of that name was dropped and can be restored.
     pub(super) is_dropped: bool,
+    /// `None` unless this is a development cluster.
+    pub(super) edits: Option<Vec<ProjectEdit>>,
 }
 
 /// Who was refused, in rising order of how much that says about the owner's pages.
@@ -77,12 +82,27 @@ impl Refused {
     }
 
     fn reason(&self) -> String {
-        if self.is_missing() {
+        if self.is_missing()
+            || [fix::FUNCTION_PATH, fix::SITE_FILE].contains(&self.latest.fix.as_str())
+        {
             return String::new();
         }
         let mut reason = bounded(&self.latest.message, REASON_BYTES_MAX);
         fix::cut_way_to_open(&mut reason);
         reason
+    }
+
+    fn edits(&self) -> Vec<ProjectEdit> {
+        match &self.edits {
+            Some(_) if self.subject().is_empty() => Vec::new(),
+            Some(_) if self.latest.fix == fix::CREATE_COLLECTION && !self.is_dropped => {
+                vec![edits::of_missing_collection(
+                    self.subject(),
+                    self.who() != Who::Server,
+                )]
+            }
+            edits => edits.clone().unwrap_or_default(),
+        }
     }
 
     fn caution(&self) -> &'static str {
@@ -93,6 +113,7 @@ impl Refused {
             (fix::RULES, _) if span.message.ends_with("(ADMINONLY)") => "closed_collection",
             (fix::RULES | fix::FILE_RULES | fix::INVOKE_RULE, Who::Anybody) => "anonymous",
             (fix::RULES, _) if WRITES.iter().any(|verb| operation.starts_with(verb)) => "write",
+            (fix::FUNCTION_PATH, _) if !self.edits().is_empty() => "anonymous",
             (fix::CREATE_COLLECTION, _) if self.is_dropped => "dropped",
             (fix::CREATE_COLLECTION, Who::Server) => "server_only",
             _ => "",
@@ -146,6 +167,7 @@ fn entry(group: &[&Refused]) -> Option<(Who, Refusal)> {
         } else {
             String::new()
         },
+        edits: example.edits(),
     };
     Some((example.who(), refusal))
 }
@@ -168,6 +190,7 @@ mod tests {
             count,
             is_closed: false,
             is_dropped: false,
+            edits: None,
         }
     }
 

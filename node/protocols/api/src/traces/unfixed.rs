@@ -13,9 +13,12 @@ use yunbase_faas::{Deployed, Exposure};
 use yunbase_proto::Span;
 
 use super::refusals::Refused;
-use super::{TraceService, fix};
+use super::{TraceService, edits, fix};
 
-const RULE_CHANGES_MAX: usize = 1000;
+/// Actions in the audit log.
+pub(super) const RULES_SET: &str = "rules.set";
+const SITE_DEPLOY: &str = "site.deploy";
+const CHANGES_MAX: usize = 1000;
 /// Failed requests must be listed even while the environment cannot be read.
 const EXAMINE_TIME_MAX: Duration = Duration::from_secs(5);
 
@@ -45,11 +48,22 @@ impl TraceService {
         let Some(since_ms) = spans.iter().map(|(span, _)| span.started_at_ms).min() else {
             return Ok(Vec::new());
         };
-        let names = refused_functions(spans.iter().map(|(span, _)| span));
+        let mut names = refused_functions(spans.iter().map(|(span, _)| span));
+        let paths = Vec::from_iter(
+            spans
+                .iter()
+                .map(|(span, _)| span)
+                .filter(|span| is_of_path(span)),
+        );
+        names.extend((paths.iter()).flat_map(|span| span.subject.split('/').map(str::to_owned)));
+        let site_deploys = match paths.is_empty() {
+            true => HashMap::new(),
+            false => self.changes(scope, SITE_DEPLOY, since_ms).await?,
+        };
         let deployed = self.deployed.deployed(scope, &names).await?;
         let collections = self.collections(scope).await?;
         let dropped = self.dropped_collections(scope).await?;
-        let rule_changes = self.rule_changes(scope, since_ms).await?;
+        let rule_changes = self.changes(scope, RULES_SET, since_ms).await?;
         let policy = self.map.policy(&scope.env).unwrap_or_default();
         let mut unfixed = Vec::new();
         for (mut span, count) in spans {
@@ -62,6 +76,27 @@ impl TraceService {
             let remains = match span.fix.as_str() {
                 fix::CREATE_COLLECTION => !collections.contains(&span.subject),
                 fix::DEPLOY_FUNCTION => !is_deployed,
+                fix::REPAIR_FUNCTION => (deployed.iter())
+                    .any(|one| one.name == span.subject && one.created_at_ms <= span.started_at_ms),
+                fix::FUNCTION_PATH | fix::SITE_FILE => {
+                    // A function may be meant, unless the path names a file.
+                    if !span.subject.contains('.')
+                        && edits::function_in(&span.subject, &deployed).is_some()
+                    {
+                        fix::FUNCTION_PATH.clone_into(&mut span.fix);
+                    }
+                    let has_new_site = span.fix == fix::SITE_FILE
+                        && site_deploys
+                            .values()
+                            .any(|at_ms| *at_ms > span.started_at_ms);
+                    !has_new_site
+                        && self
+                            .deployed
+                            .http()
+                            .route(scope, &span.subject)
+                            .await?
+                            .is_none()
+                }
                 fix::RULES => has_same_rules && collections.contains(&span.subject),
                 fix::FILE_RULES => has_same_rules,
                 fix::CHANGE_REQUEST => collections.contains(&span.subject),
@@ -98,7 +133,10 @@ impl TraceService {
                 _ => true,
             };
             if remains {
+                let is_development = self.recorder.traces.is_development();
                 unfixed.push(Refused {
+                    edits: is_development
+                        .then(|| edits::of_span(&span, &policy, &deployed).unwrap_or_default()),
                     is_dropped: dropped.contains(&span.subject),
                     latest: span,
                     count,
@@ -109,7 +147,7 @@ impl TraceService {
         Ok(unfixed)
     }
 
-    async fn collections(&self, scope: &Scope) -> Result<HashSet<String>, Failure> {
+    pub(super) async fn collections(&self, scope: &Scope) -> Result<HashSet<String>, Failure> {
         let OpReply::Described { documents } =
             self.documents.run(scope, Op::ListCollections).await?
         else {
@@ -128,20 +166,21 @@ impl TraceService {
         Ok(dropped.map(|one| one.name.to_owned()).collect())
     }
 
-    /// When the rules of each collection were last set.
-    async fn rule_changes(
+    /// When `action` was last done to each of its targets.
+    pub(super) async fn changes(
         &self,
         scope: &Scope,
+        action: &str,
         since_ms: i64,
     ) -> Result<HashMap<String, i64>, Failure> {
-        let filter = doc! { "at_ms": { "$gte": since_ms }, "action": "rules.set", "outcome": "ok" };
+        let filter = doc! { "at_ms": { "$gte": since_ms }, "action": action, "outcome": "ok" };
         let page = self.documents.page::<AuditRecord>(
             scope,
             ENV_AUDIT,
             filter,
             &[],
             Vec::new(),
-            RULE_CHANGES_MAX,
+            CHANGES_MAX,
         );
         let mut changes = page.await?.records;
         changes.sort_by_key(|change| change.at_ms);
@@ -165,8 +204,17 @@ fn exposure_of<'a>(deployed: &'a [Deployed], span: &Span) -> Option<&'a Exposure
         .as_ref()
 }
 
+fn is_of_path(span: &Span) -> bool {
+    [fix::FUNCTION_PATH, fix::SITE_FILE].contains(&span.fix.as_str())
+}
+
+/// Whether a function would trust a forged event.
+pub(super) fn is_handler(exposure: &Exposure) -> bool {
+    exposure.handler.is_some() || exposure.serves_callback || exposure.is_undeclared_receiver
+}
+
 fn keep_closed_if_handler(span: &mut Span, exposure: &Exposure) {
-    if exposure.handler.is_some() || exposure.serves_callback || exposure.is_undeclared_receiver {
+    if is_handler(exposure) {
         fix::KEEP_CLOSED.clone_into(&mut span.fix);
         fix::cut_way_to_open(&mut span.message);
     }

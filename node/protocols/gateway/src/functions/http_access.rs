@@ -71,7 +71,8 @@ pub(crate) async fn resolve(
         request_id: request_id.to_owned(),
     };
     let path = format!("/{path}");
-    let route = route(state, parts, &scope, &path).await?;
+    let route = route(state, parts, &scope, &path).await;
+    let route = route.inspect_err(|_| trace.target.clone_from(&path))?;
     trace.target.clone_from(&route.record.function);
     overload::admit_call(parts, env, &route.record.function)?;
     let callee = Callee {

@@ -1,0 +1,119 @@
+//! The edits of `yunbase.json` that would fix what did not work on a development cluster. They are offers: nothing applies them.
+
+use serde_json::{Value, json};
+use yunbase_base::collections::FILES;
+use yunbase_base::policy::{INVOKE_PREFIX, Policy};
+use yunbase_faas::Deployed;
+use yunbase_proto::{ProjectEdit, Span};
+
+use super::fix;
+
+/// The only invoke rule that admits callers without an account.
+const ANYBODY: &str = "true";
+
+fn edit(path: &[&str], value: &Value) -> ProjectEdit {
+    ProjectEdit {
+        path: path.iter().map(|&name| name.to_owned()).collect(),
+        json: value.to_string(),
+    }
+}
+
+pub(super) fn of_rules(collection: &str, rules: &Value) -> ProjectEdit {
+    match collection {
+        FILES => edit(&["files", "rules"], rules),
+        _ => edit(&["collections", collection, "rules"], rules),
+    }
+}
+
+/// A new collection stays closed to users unless one has asked for it.
+pub(super) fn of_missing_collection(name: &str, is_for_users: bool) -> ProjectEdit {
+    let rules = if is_for_users { "PRIVATE" } else { "ADMINONLY" };
+    edit(&["collections", name], &json!({ "rules": rules }))
+}
+
+/// The function that has the name of a segment of `path`, and the path up to that segment.
+pub(super) fn function_in<'a>(
+    path: &'a str,
+    deployed: &'a [Deployed],
+) -> Option<(&'a Deployed, &'a str)> {
+    let is_plain = |c: char| c.is_ascii_alphanumeric() || "/_-".contains(c);
+    let mut end = 0;
+    path.split('/').find_map(|segment| {
+        let start = &path[..end + segment.len()];
+        end = start.len() + 1;
+        let function = deployed.iter().find(|one| one.name == segment)?;
+        start.chars().all(is_plain).then_some((function, start))
+    })
+}
+
+/// The edits for a span whose fix has been named.
+pub(super) fn of_span(
+    span: &Span,
+    policy: &Policy,
+    deployed: &[Deployed],
+) -> Option<Vec<ProjectEdit>> {
+    let name = span.subject.as_str();
+    let function = |name: &str| deployed.iter().find(|one| one.name == name);
+    let rule_of = |function: &Deployed| {
+        let is_triggered = function
+            .exposure
+            .as_ref()
+            .is_some_and(|one| one.is_triggered);
+        policy
+            .invoke_rule(&function.name, is_triggered)
+            .1
+            .to_owned()
+    };
+    let invoke =
+        |name: &str, rule: &str| edit(&["policy", &format!("{INVOKE_PREFIX}{name}")], &json!(rule));
+    Some(match span.fix.as_str() {
+        fix::INVOKE_RULE => {
+            let (current, own) = (
+                rule_of(function(name)?),
+                format!("auth.loginType == '{}'", span.login_type),
+            );
+            let rule = match current.as_str() {
+                _ if span.login_type.is_empty() => ANYBODY.to_owned(),
+                "false" => own,
+                _ => format!("({current}) || {own}"),
+            };
+            vec![invoke(name, &rule)]
+        }
+        fix::DECLARE_CALLER => {
+            let (name, entry) = fix::missing_caller(&span.message)?;
+            // A first list would shut out every caller that it does not name.
+            let entries = Vec::from_iter(policy.callers(name)?.entries().chain([entry]));
+            vec![edit(&["functions", name, "callers"], &json!(entries))]
+        }
+        fix::OPENID_OPTIONAL => {
+            let path = ["functions", name, "envVariables", "OPENID_OPTIONAL"];
+            vec![edit(&path, &json!("true"))]
+        }
+        fix::ALLOW_HOST => {
+            let host = name.split(':').next().filter(|host| host.contains('.'))?;
+            let listed = function(&span.caller)?
+                .allowed_hosts
+                .iter()
+                .map(String::as_str);
+            let hosts = Vec::from_iter(listed.chain([host]));
+            vec![edit(
+                &["functions", &span.caller, "allowedHosts"],
+                &json!(hosts),
+            )]
+        }
+        fix::FUNCTION_PATH => {
+            let (function, path) = function_in(name, deployed)?;
+            if function
+                .exposure
+                .as_ref()
+                .is_none_or(super::unfixed::is_handler)
+            {
+                return None;
+            }
+            let mut edits = vec![edit(&["functions", &function.name, "path"], &json!(path))];
+            edits.extend((rule_of(function) != ANYBODY).then(|| invoke(&function.name, ANYBODY)));
+            edits
+        }
+        _ => return None,
+    })
+}
