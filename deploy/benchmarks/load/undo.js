@@ -67,12 +67,13 @@ async function call({ name, user, event }) {
   }
 }
 
-/** Overwrites the first `goods` goods, and undoes that. @param {number} goods */
-async function mistakeAndUndo(goods) {
+/** Overwrites the first `goods` goods, and undoes that. @param {number} goods @param {() => void} beforeUndo */
+async function mistakeAndUndo(goods, beforeUndo) {
   const filter = JSON.stringify({ _id: { $lt: idOf(goods) } });
-  const mistake_s = await secondsOf(() => cli('db', 'update', 'goods', filter, '{"$set": {"price": 1, "stock": 999999}}', '--many'));
+  const mistake_s = await secondsOf(() => cli('db', 'update', 'goods', filter, '{"$set": {"price": 1, "stock": 999999}}', '--many', '--timeout', '600'));
   const [{ operation }] = await cli('db', 'history', 'goods', '--field', 'price', '--origin', 'key');
   const memory = () => yunbase.pids.map((pid) => memoryMib([pid]));
+  beforeUndo();
   const before = memory();
   let grown_mib = 0;
   const sampler = setInterval(() => (grown_mib = Math.max(grown_mib, ...memory().map((mib, at) => mib - before[at]))), 500);
@@ -98,12 +99,14 @@ async function main() {
   for (const goods of [Math.ceil(count / 10), count]) {
     const slices = [offer({ call }, { rate, seconds: SLICE_SECONDS, next })];
     const load = setInterval(() => slices.push(offer({ call }, { rate, seconds: SLICE_SECONDS, next })), 1000 * SLICE_SECONDS);
-    const run = await mistakeAndUndo(goods).finally(() => clearInterval(load));
+    let firstOfUndo = 0;
+    const run = await mistakeAndUndo(goods, () => (firstOfUndo = slices.length)).finally(() => clearInterval(load));
     const done = await Promise.all(slices);
     const [calls, errors] = ['calls', 'errors'].map((name) => done.reduce((sum, slice) => sum + slice[name], 0));
     const wrong_goods = await wrongGoods();
     const first_failure = wrong_goods ? 'wrong goods' : done.flatMap(({ failures }) => Object.keys(failures))[0];
-    console.log(JSON.stringify({ name: 'undo', ...run, calls, errors, p99_us: Math.max(...done.map(({ p99_us }) => p99_us)), wrong_goods, first_failure }));
+    const [mistake_p99_us, undo_p99_us] = [done.slice(0, firstOfUndo), done.slice(firstOfUndo)].map((part) => Math.max(0, ...part.map(({ p99_us }) => p99_us)));
+    console.log(JSON.stringify({ name: 'undo', ...run, calls, errors, mistake_p99_us, undo_p99_us, wrong_goods, first_failure }));
   }
 }
 
