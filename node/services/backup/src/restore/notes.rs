@@ -225,7 +225,7 @@ impl Restore {
         let restored = Settings::decode(&self.settings).policy();
         if restored.compatibility() != Compatibility::Unset || restored.lists().next().is_some() {
             let level = self.cluster.history(target, &[]).await?.level;
-            restored.for_nodes_at(level).map_err(crate::Error::Unsafe)?;
+            (restored.clone().for_nodes_at(level)).map_err(crate::Error::Unsafe)?;
         }
         let present = match is_new {
             true => None,
