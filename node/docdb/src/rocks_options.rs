@@ -8,8 +8,8 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use rocksdb::{
-    BlockBasedOptions, Cache, ColumnFamilyDescriptor, DBCompressionType, Env, LogLevel, Options,
-    ReadOptions, WriteBufferManager, WriteOptions,
+    BlockBasedOptions, Cache, ColumnFamilyDescriptor, DBCompressionType, Env, LogLevel,
+    LruCacheOptions, Options, ReadOptions, WriteBufferManager, WriteOptions,
 };
 
 use crate::document_cache::CacheMemory;
@@ -31,7 +31,7 @@ impl RocksShared {
     pub fn new(cache_bytes: usize, write_buffer_bytes: usize) -> Self {
         let document_bytes = cache_bytes / 8 * DOCUMENT_CACHE_EIGHTHS;
         Self {
-            cache: Cache::new_lru_cache(cache_bytes - document_bytes),
+            cache: block_cache(cache_bytes - document_bytes),
             documents: CacheMemory::new(document_bytes),
             // Without stalls: apply must not stop because another group's flush is slow. The bound is
             // kept by flushing early.
@@ -78,6 +78,18 @@ impl RocksShared {
     }
 }
 
+/// A block that exceeds its shard is dropped at once, and read again for every lookup. The filter and the index of a file with
+/// short keys are single blocks of several MiB, and RocksDB's own choice gives shards as small as 512 KiB.
+fn block_cache(bytes: usize) -> Cache {
+    let shards = (bytes / CACHE_SHARD_BYTES_MIN).clamp(1, CACHE_SHARDS_MAX);
+    let mut options = LruCacheOptions::default();
+    options.set_capacity(bytes);
+    options.set_num_shard_bits(shards.ilog2() as i32);
+    Cache::new_lru_cache_opts(&options)
+}
+
+const CACHE_SHARD_BYTES_MIN: usize = 32 << 20;
+const CACHE_SHARDS_MAX: usize = 64;
 /// The share of the document cache. The block cache keeps more, because indexes, filters and scans depend on it.
 const DOCUMENT_CACHE_EIGHTHS: usize = 3;
 /// A memtable is flushed at this size, and the other families' with it. Larger ones save rewriting; the
@@ -211,4 +223,31 @@ pub(crate) fn scan_options(range: &KeyRange) -> ReadOptions {
     options.set_iterate_lower_bound(range.start.clone());
     options.set_iterate_upper_bound(range.end.clone());
     options
+}
+
+#[cfg(test)]
+mod tests {
+    use rocksdb::{DB, SstFileWriter};
+
+    use super::*;
+
+    #[test]
+    fn the_filter_of_a_large_file_stays_in_the_smallest_cache() {
+        const KEYS: u32 = 400_000;
+        let (folder, shared) = (
+            tempfile::tempdir().unwrap(),
+            RocksShared::new(16 << 20, 16 << 20),
+        );
+        let mut options = family_options(Family::Index, &shared);
+        options.create_if_missing(true);
+        let (mut writer, file) = (SstFileWriter::create(&options), folder.path().join("keys"));
+        writer.open(&file).unwrap();
+        (0..KEYS).for_each(|key| writer.put(key.to_be_bytes(), []).unwrap());
+        writer.finish().unwrap();
+        // The file goes to the last level, whose filters are not pinned.
+        let db = DB::open(&options, folder.path().join("db")).unwrap();
+        db.ingest_external_file(vec![file]).unwrap();
+        assert!(db.get(7_u32.to_be_bytes()).unwrap().is_some());
+        assert!(shared.cache_used_bytes() > KEYS as usize * 14 / 8);
+    }
 }
