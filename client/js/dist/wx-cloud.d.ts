@@ -9,7 +9,10 @@ export interface InstallOptions {
     /** The user to sign in as on a development cluster, which makes the openid `dev-` followed by this name. */
     devUser?: string;
 }
-/** Replaces `wx.cloud` and returns the replacement. Call it before anything else in the entry file. */
+/**
+ * Replaces `wx.cloud` and returns the replacement. Call it before anything else in the entry file. Another call with equal
+ * options returns the same client.
+ */
 export declare function install(options: InstallOptions): WxCloud;
 /** The URL of a `cloud://` file id, or `''` until the token that it needs is there. Any other value is returned unchanged. */
 export declare function fileUrl<T>(id: T): T | string;

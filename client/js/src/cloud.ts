@@ -10,8 +10,10 @@ import { Cdn, CloudId, functionApis } from './functions';
 import { serverApis } from './servers';
 import type { Views } from './views/state';
 
-/** `wx.cloud.yunbase`, for the phone check. It is not part of the API. */
+/** `wx.cloud.yunbase`, for the phone check and other copies of the client. It is not part of the API. */
 export interface Diagnostics {
+  /** The exports of the copy that installed this client. */
+  library: object;
   urls: string[];
   /** Resolves to the environment's name. */
   signIn(): Promise<string>;
@@ -59,7 +61,7 @@ function services(sessionOf: SessionOf, views: Views): Omit<WxCloud, 'init'> & {
   };
 }
 
-export function createCloud(client: Client, views: Views): WxCloud {
+export function createCloud(client: Client, views: Views, library: object): WxCloud {
   let initialized = false;
 
   // Also callable with `new`. The environment belongs to the same cluster, whatever `resourceAppid` says.
@@ -69,6 +71,7 @@ export function createCloud(client: Client, views: Views): WxCloud {
   }
 
   const yunbase: Diagnostics = {
+    library,
     urls: client.transport.urls,
     signIn: () =>
       client.session('database').signInAgain().then((env) => {

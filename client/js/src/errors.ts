@@ -13,6 +13,8 @@ export interface Failure extends Error {
   busy?: boolean;
   /** Whether the node is out of service, and refused the request before it had any effect. */
   refused?: boolean;
+  /** Whether the request is known not to have left the phone. */
+  unsent?: boolean;
   /** Whether the client abandoned the request because a node is silent. */
   silent?: boolean;
 }
@@ -84,13 +86,18 @@ const TRANSIENT_CODES = [
   'FUNCTION_STATUS_ABNORMAL',
 ];
 
+/** How the platforms report that no connection was made. */
+const NOT_CONNECTED = /refused|unreachable|not_resolved|disconnected|(failed to|could not) connect|err_cert_\w*invalid|not in domain list|合法域名/i;
+
 export function failure(errCode: number, message: string, details: Partial<Failure> = {}): Failure {
   return Object.assign(new Error(message), details, { errCode });
 }
 
 export const invalid = (message: string): Failure => failure(-401002, message);
 export const wrongType = (name: string, expected: string): Failure => failure(-401003, `${name} must be ${expected}`);
-export const unreachable = (message: string): Failure => failure(-1, message, { transient: true });
+export const unreachable = (message: string, unsent?: boolean): Failure => failure(-1, message, { transient: true, unsent });
+/** The failure of a `wx.request`. */
+export const requestFailure = (base: string, errMsg: string): Failure => unreachable(`cannot reach ${base}: ${errMsg}`, NOT_CONNECTED.test(errMsg));
 export const unsupported = (name: string): Failure => failure(-1, `${name} is not supported by yunbase`);
 
 export function serverFailure(code: string, message = code, requestID?: string): Failure {

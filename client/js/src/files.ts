@@ -115,8 +115,10 @@ function download(session: Session, fileID: string, task: Task) {
     if (link?.failure) throw link.failure;
     const url = String(link?.url);
     const atNode = url.indexOf(`${attempt.base}/`) === 0 ? attempt : undefined;
-    const { statusCode, tempFilePath } = await task.transfer<WechatMiniprogram.DownloadFileSuccessCallbackResult>(atNode, (options) =>
-      wx.downloadFile({ ...options, url }),
+    const { statusCode, tempFilePath } = await task.transfer<WechatMiniprogram.DownloadFileSuccessCallbackResult>(
+      atNode,
+      (options) => wx.downloadFile({ ...options, url }),
+      true,
     );
     checkTransfer(statusCode, '');
     return { tempFilePath, statusCode };

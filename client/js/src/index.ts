@@ -1,7 +1,7 @@
 // The package's entry point: replaces `wx.cloud` with a client of a yunbase cluster.
 
 import { Client } from './client';
-import { createCloud } from './cloud';
+import { createCloud, type Diagnostics } from './cloud';
 import { invalid } from './errors';
 import { isObject, replaceMember } from './objects';
 import { observePhone } from './phone';
@@ -22,25 +22,41 @@ export interface InstallOptions {
 }
 
 let views: Views | undefined;
+let installed: { key: string; cloud: WxCloud } | undefined;
+/** Each independent subpackage has a copy of this file, and all share one `wx`. The copy that installed first serves the others. */
+let firstCopy: typeof yunbase | undefined;
 
-/** Replaces `wx.cloud` and returns the replacement. Call it before anything else in the entry file. */
+/**
+ * Replaces `wx.cloud` and returns the replacement. Call it before anything else in the entry file. Another call with equal
+ * options returns the same client.
+ */
 export function install(options: InstallOptions): WxCloud {
-  const client = new Client(urlsOf(options), options.env, devUserOf(options));
-  if (!views) {
-    observePhone();
-    views = new Views(client);
-    wrapPages(views);
-    wrapMediaCalls(views);
-  } else {
-    views.use(client);
+  const [urls, devUser] = [urlsOf(options), devUserOf(options)];
+  const owner = (wx.cloud as { yunbase?: Partial<Diagnostics> } | undefined)?.yunbase?.library;
+  if (owner && owner !== yunbase) return (firstCopy = owner as typeof yunbase).install(options);
+  const key = JSON.stringify([urls, options.env, devUser]);
+  if (installed?.key !== key) {
+    const client = new Client(urls, options.env, devUser);
+    if (!views) {
+      observePhone();
+      views = new Views(client);
+      wrapPages(views);
+      wrapMediaCalls(views);
+    } else {
+      views.use(client);
+    }
+    installed = { key, cloud: createCloud(client, views, yunbase) };
+  } else if (owner) {
+    // The app may have wrapped it since.
+    return wx.cloud;
   }
-  const cloud = createCloud(client, views);
-  publish(cloud);
-  return cloud;
+  publish(installed.cloud);
+  return installed.cloud;
 }
 
 /** The URL of a `cloud://` file id, or `''` until the token that it needs is there. Any other value is returned unchanged. */
 export function fileUrl<T>(id: T): T | string {
+  if (firstCopy) return firstCopy.fileUrl(id);
   if (!views) throw invalid('fileUrl() was called before install()');
   return url(id, views.data());
 }

@@ -1,4 +1,5 @@
-// Keeps the client within WeChat's limit of 10 concurrent requests and transfers.
+// Keeps the client within WeChat's limit of 10 concurrent requests and transfers, and within the six connections that its
+// network stack opens to one host. Requests and downloads share those six; one that finds none waits unseen.
 
 import { failure } from './errors';
 
@@ -23,10 +24,11 @@ class Limiter {
   }
 }
 
-// Separate shares, so that a batch of uploads does not hold up queries.
-export const requests = new Limiter(6);
-/** Function calls take one of these places as well, which leaves one request for the database. */
-export const slowRequests = new Limiter(5);
+/** Requests, and downloads from a node. The sixth connection is the probe's. */
+export const requests = new Limiter(5);
+const slowRequests = new Limiter(4);
+/** Runs a function call or a download, and leaves one request for the database. */
+export const runSlowRequest = <T>(work: () => Promise<T>): Promise<T> => slowRequests.run(() => requests.run(work));
 export const transfers = new Limiter(3);
 /** Stays free when a silent node holds all other places. */
 export const probes = new Limiter(1);

@@ -60,7 +60,7 @@ export class Liveness {
   guard<T>(base: string, abandoned: number, start: Start<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       const message = `cannot reach ${base}: the node does not respond`;
-      if (Math.abs(Date.now() - (this.silentAt.get(base) ?? -Infinity)) < SKIP_MS) throw unreachable(message);
+      if (Math.abs(Date.now() - (this.silentAt.get(base) ?? -Infinity)) < SKIP_MS) throw unreachable(message, true);
       const isBalanced = this.urls.length === 1;
       const patienceMs = isBalanced ? (PATIENCE_MS[abandoned] ?? Infinity) : PROBE_AFTER_MS;
       const wait: Wait = {

@@ -1,15 +1,12 @@
 // Requests that the cluster passes on to a server: an HTTP function, a service or an AI provider. Unlike other calls, one is
 // repeated only if it cannot have reached that server.
 
-import { asFailure, failure, refusalOf, unreachable } from './errors';
-import { requests, slowRequests } from './limiter';
+import { asFailure, failure, refusalOf, requestFailure } from './errors';
+import { runSlowRequest } from './limiter';
 import type { Start } from './liveness';
 import { bytesOf, headerOf, type Members } from './objects';
 import type { Attempt, Session } from './session';
 import { failureOf, READ_ROUNDS } from './transport';
-
-/** How the platforms report that no connection was made. */
-const NOT_CONNECTED = /refused|unreachable|not_resolved|disconnected|(failed to|could not) connect/i;
 
 /** The options of `wx.request`, with a path in place of the URL. */
 export interface Proxied {
@@ -70,9 +67,9 @@ export function proxied(session: Session, request: Proxied): Promise<Result> {
         reject(refusalOf(result.header) ?? failureOf({ status: result.statusCode, text, requestID: callID }));
       },
       fail: ({ errMsg }) => {
+        const failed = requestFailure(attempt.base, errMsg);
         if (/abort/.test(errMsg)) reject(failure(-1, 'abort'));
-        else if (NOT_CONNECTED.test(errMsg)) reject(unreachable(`cannot reach ${attempt.base}: ${errMsg}`));
-        else reject(lost(attempt, errMsg));
+        else reject(failed.unsent ? failed : lost(attempt, errMsg));
       },
     });
     task.onHeadersReceived((event) => {
@@ -94,5 +91,5 @@ export function proxied(session: Session, request: Proxied): Promise<Result> {
     attempt.guard(start(attempt), Infinity).catch((error: unknown) => {
       throw asFailure(error).silent ? lost(attempt, 'the node does not respond') : error;
     });
-  return session.run(READ_ROUNDS, (attempt) => slowRequests.run(() => requests.run(() => send(attempt))));
+  return session.run(READ_ROUNDS, (attempt) => runSlowRequest(() => send(attempt)));
 }

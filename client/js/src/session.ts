@@ -1,10 +1,11 @@
 // The user's sign-in to one environment. It happens on first use, and concurrent calls share it.
 
 import { fromBase64 } from './base64';
-import { asFailure, failure } from './errors';
+import { asFailure } from './errors';
 import type { Start } from './liveness';
+import { withLoginCode } from './login';
 import { isObject, type Members, randomId } from './objects';
-import { isSinglePage, trackHiding } from './phone';
+import { isSinglePage } from './phone';
 import { load, save } from './store';
 import { bodyOf, Budget, READ_ROUNDS, type Request, type Response, type Transport } from './transport';
 
@@ -118,17 +119,9 @@ export class Session {
 
   private signIn(base: string, budget: Budget): Promise<Credentials> {
     if (isSinglePage()) return this.signInAnonymously(base, budget);
-    const wasHidden = trackHiding();
-    const login = new Promise<string>((resolve, reject) => {
-      wx.login({
-        success: (result) => resolve(result.code),
-        fail: ({ errMsg }) => reject(failure(-1, `sign-in failed: ${errMsg}`, { transient: wasHidden() })),
-      });
-    });
     // The developer tools report no AppID for a project that has none.
     const appid = wx.getAccountInfoSync().miniProgram.appId || 'touristappid';
-    return login
-      .then((code) => this.post(base, budget, 'provider/token', { provider_id: appid, provider_code: code, development: true }))
+    return withLoginCode((code) => this.post(base, budget, 'provider/token', { provider_id: appid, provider_code: code, development: true }))
       .then((grant) => this.post(base, budget, 'signin/with/provider', { provider_token: grant.provider_token }))
       .then((body) => credentialsOf(body, randomId()));
   }

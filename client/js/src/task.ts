@@ -3,7 +3,7 @@
 
 import { callApp } from './api';
 import { failure, type Failure, refusalOf, unreachable } from './errors';
-import { transfers } from './limiter';
+import { runSlowRequest, transfers } from './limiter';
 import type { Start } from './liveness';
 import type { Members } from './objects';
 import type { Attempt } from './session';
@@ -65,7 +65,7 @@ export class Task implements WechatMiniprogram.UploadTask, WechatMiniprogram.Dow
   }
 
   /** Runs one transfer, which `start` begins with the given options. There is no `attempt` if it goes to a host for files. */
-  transfer<T>(attempt: Attempt | undefined, start: (options: NativeOptions<T>) => NativeTask): Promise<T> {
+  transfer<T>(attempt: Attempt | undefined, start: (options: NativeOptions<T>) => NativeTask, isDownload?: boolean): Promise<T> {
     const run: Start<T> = (resolve, reject, progress) => {
       if (this.aborted) throw failure(-1, 'abort');
       const fail = ({ errMsg }: IAPIError) => {
@@ -88,6 +88,7 @@ export class Task implements WechatMiniprogram.UploadTask, WechatMiniprogram.Dow
       });
       return native;
     };
-    return transfers.run(() => attempt?.guard(run) ?? new Promise<T>((resolve, reject) => run(resolve, reject, () => undefined)));
+    const begin = () => attempt?.guard(run) ?? new Promise<T>((resolve, reject) => run(resolve, reject, () => undefined));
+    return transfers.run(() => (attempt && isDownload ? runSlowRequest(begin) : begin()));
   }
 }

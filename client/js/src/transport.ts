@@ -1,7 +1,7 @@
 // HTTP requests to the cluster, and their repetition across its addresses.
 
-import { asFailure, failure, type Failure, refusalOf, serverFailure, unreachable } from './errors';
-import { requests, slowRequests } from './limiter';
+import { asFailure, failure, type Failure, refusalOf, requestFailure, serverFailure, unreachable } from './errors';
+import { requests, runSlowRequest } from './limiter';
 import { Liveness, probe, type Start } from './liveness';
 import { headerOf, isList, isObject, type Members } from './objects';
 import { isCutOff, noteInterruption, pause, trackHiding, untilShown } from './phone';
@@ -171,7 +171,7 @@ export class Transport {
   send(base: string, budget: Budget, request: Request): Promise<Response> {
     const start: Start<Response> = (resolve, reject, progress) => {
       // A write that is held back here has not been sent, so it can wait for any length of time.
-      if (isCutOff()) throw unreachable('interrupted');
+      if (isCutOff()) throw unreachable('interrupted', true);
       const remainingMs = budget.admit();
       const task = wx.request({
         url: base + request.path,
@@ -188,15 +188,15 @@ export class Transport {
         },
         fail: ({ errMsg }) => {
           if (isInterruption(errMsg)) noteInterruption();
-          reject(unreachable(`cannot reach ${base}: ${errMsg}`));
+          reject(requestFailure(base, errMsg));
         },
       }) as Partial<WechatMiniprogram.RequestTask> | undefined;
       // An app may have replaced `wx.request` with a wrapper that returns no task.
       task?.onHeadersReceived?.(() => progress(true));
       return task;
     };
-    const run = () => requests.run(() => this.liveness.guard(base, budget.abandoned, start));
-    return request.timeoutMs ? slowRequests.run(run) : run();
+    const run = () => this.liveness.guard(base, budget.abandoned, start);
+    return request.timeoutMs ? runSlowRequest(run) : requests.run(run);
   }
 
   /** Makes later calls begin with the address after `base`, and returns that. */

@@ -227,9 +227,9 @@ test('slow functions leave a place for the database', async () => {
   const { cloud, phone, proxy, items } = await start();
   proxy.hold = /functions\/nothing/;
   const calls = Promise.all(Array.from({ length: 8 }, () => cloud.callFunction({ name: 'nothing' })));
-  await until(() => proxy.held.length >= 5);
+  await until(() => proxy.held.length >= 4);
   assert.equal((await items.count()).total, 0);
-  assert.equal(sent(phone, /functions\/nothing/).length, 5);
+  assert.equal(sent(phone, /functions\/nothing/).length, 4);
   proxy.release();
   await calls;
 });

@@ -31,7 +31,7 @@ const sent = (wx, pattern) => wx.phone.requests.filter(({ url }) => pattern.test
 test('the build needs nothing that a phone lacks', () => {
   const script = readFileSync(`${harness.DIST}/wx-cloud.js`, 'utf8');
   assert.match(script, /^\/\*! yunbase wx-cloud \d+\.\d+\.\d+ \*\/\n/);
-  assert.ok(Buffer.byteLength(script) <= 77000);
+  assert.ok(Buffer.byteLength(script) <= 78000);
   assert.doesNotMatch(script, /\b(async |regenerator|eval\(|Function\(["']|require\(|window\b|globalThis\b|process\.)|=>/);
 });
 
@@ -134,6 +134,8 @@ test('the environment comes from the call, the database, the instance, install o
   const beforeInit = early.client.install({ url: urls[0] }).database();
   early.wx.cloud.init({ env: other });
   assert.equal(await count(beforeInit), 0);
+  harness.load('wx-cloud.js', early.globals).install({ url: urls[0] });
+  assert.equal(await count(early.wx.cloud.database()), 0, 'an independent subpackage keeps it');
 });
 
 test('config.env names the environment, as the SDK for data models expects', () => {

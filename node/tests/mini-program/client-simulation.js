@@ -1,5 +1,6 @@
 'use strict';
-// Runs the built client against three simulated nodes, on a simulated clock.
+// Runs the built client against three simulated nodes, on a simulated clock. As on a phone, requests and downloads share six
+// connections to a host.
 
 const assert = require('node:assert/strict');
 const { setImmediate: turn } = require('node:timers/promises');
@@ -9,6 +10,7 @@ const { load } = require('./client-phone');
 const URLS = ['https://a.test', 'https://b.test', 'https://c.test'];
 const BALANCER = 'https://balancer.test';
 const TOKEN = `x.${Buffer.from('{"aud":"demo"}').toString('base64url')}.x`;
+const CONNECTIONS_PER_HOST = 6;
 const FILE_ID = 'cloud://demo.files/a';
 /** Serves as the response to every request. */
 const BODY = JSON.stringify({
@@ -27,8 +29,18 @@ class Simulation {
   /** @type {string[]} Of each node: `fit`, `unfit`, `silent`, or `dead` if it refuses connections. */
   states = ['fit', 'fit', 'fit'];
   roundTripMs = 50;
-  /** How long a function or a transfer takes. */
+  /** How long a function, a service or a transfer takes. */
   workMs = 0;
+  queryMs = 0;
+  loginMs = 0;
+  /** @type {number[]} When `wx.login` was called. */
+  logins = [];
+  /** @type {string | undefined} If set, every request fails with this message. */
+  errMsg;
+  /** @type {string[]} The login codes that the nodes reject. */
+  invalidCodes = [];
+  /** @type {Members} The globals of the app that was launched last. */
+  globals = {};
   /** The size of a watch's result, and the speed at which it arrives. */
   resultBytes = 10;
   bytesPerMs = 1000;
@@ -43,6 +55,8 @@ class Simulation {
   #turn = 0;
   #active = 0;
   #ids = 0;
+  /** @type {{host: string, connect: () => void}[]} The first six of each host are connected. */
+  #pool = [];
   /** @type {Map<number, {at: number, run: Function}>} */
   #timers = new Map();
   /** @type {Map<string, {node: number, endsAt: number}>} Function calls by key. */
@@ -53,10 +67,10 @@ class Simulation {
     const exchange = this.#exchange.bind(this);
     const wx = {
       request: exchange,
-      uploadFile: exchange,
+      uploadFile: (/** @type {Members} */ options) => exchange(options, false),
       downloadFile: exchange,
       connectSocket: this.#connect.bind(this),
-      login: (/** @type {Members} */ { success }) => success({ code: `code-${++this.#ids}` }),
+      login: (/** @type {Members} */ { success }) => this.#after(success.bind(null, { code: `code-${this.logins.push(this.now)}` }), this.loginMs),
       getAccountInfoSync: () => ({ miniProgram: { appId: 'wx1' } }),
       getStorageSync: storage.get.bind(storage),
       setStorageSync: storage.set.bind(storage),
@@ -64,7 +78,9 @@ class Simulation {
     const clear = this.#timers.delete.bind(this.#timers);
     const context = vm.createContext({
       wx, console, setTimeout: this.#after.bind(this), setInterval: this.#every.bind(this), clearTimeout: clear, clearInterval: clear,
+      Page: (/** @type {Members} */ definition) => definition,
     });
+    this.globals = context;
     vm.runInContext('Date', context).now = () => this.now;
     const cloud = load('wx-cloud.js', context).install({ urls });
     cloud.init({ env: 'demo' });
@@ -127,8 +143,15 @@ class Simulation {
     return Math.max(0, run.endsAt - this.now);
   }
 
+  /** @param {Members} options @param {number} node */
+  #serveMs({ url, header, data }, node) {
+    if (url.includes('/functions/')) return this.#runMs(header['Idempotency-Key'], node);
+    if (/\/(storage|cloudrun)\//.test(url)) return this.workMs;
+    return /"database\./.test(data) ? this.queryMs : 0;
+  }
+
   /** @param {Members} options */
-  #exchange(options) {
+  #exchange(options, isPooled = true) {
     const { url, success, fail, timeout = 60000 } = options;
     assert.ok(++this.#active <= 10, 'more than 10 concurrent requests');
     const node = this.#nodeOf(url);
@@ -139,22 +162,32 @@ class Simulation {
       if (timers.length === 0) return;
       timers.splice(0).forEach((id) => this.#timers.delete(id));
       this.#active--;
+      const place = peers().indexOf(connection);
+      this.#pool = this.#pool.filter((other) => other !== connection);
+      if (isPooled && place < CONNECTIONS_PER_HOST) peers()[CONNECTIONS_PER_HOST - 1]?.connect();
       callback(value);
     };
     const respond = () => {
+      if (this.errMsg) return end(fail, { errMsg: this.errMsg });
       if (this.states[node] === 'silent') return;
       if (this.states[node] === 'dead') return end(fail, { errMsg: 'net::ERR_CONNECTION_REFUSED' });
       const isRefused = this.states[node] === 'unfit' && !url.endsWith('/healthz');
       const header = isRefused ? { 'X-Yunbase-Refused': 'unfit' } : this.states.includes('silent') && !this.isOld ? { 'X-Yunbase-Silent': '1' } : {};
       listeners.headers?.({ header });
+      if (this.invalidCodes.some((code) => String(options.data).includes(`"${code}"`))) {
+        return end(success, { statusCode: 400, header, data: '{"error":"invalid_argument","error_description":"invalid code"}' });
+      }
       end(success, { statusCode: isRefused ? 503 : 200, header, data: BODY });
     };
-    const workMs = url.includes('/functions/') ? this.#runMs(options.header['Idempotency-Key'], node) : url.includes('/storage/') ? this.workMs : 0;
-    const timers = [
-      this.#after(respond, this.roundTripMs + workMs),
-      this.#after(() => end(fail, { errMsg: 'timeout' }), timeout),
-      this.#every(() => this.states[node] === 'fit' && listeners.progress?.({}), 1000),
-    ];
+    const timers = [this.#after(() => end(fail, { errMsg: 'timeout' }), timeout)];
+    const connect = () => {
+      timers.push(this.#after(respond, this.roundTripMs + this.#serveMs(options, node)));
+      timers.push(this.#every(() => this.states[node] === 'fit' && listeners.progress?.({}), 1000));
+    };
+    const connection = { host: new URL(url).host, connect };
+    const peers = () => this.#pool.filter(({ host }) => host === connection.host);
+    if (!isPooled || peers().length < CONNECTIONS_PER_HOST) connect();
+    if (isPooled) this.#pool.push(connection);
     return {
       abort: () => end(fail, { errMsg: 'abort' }),
       onHeadersReceived: (/** @type {Function} */ listener) => (listeners.headers = listener),

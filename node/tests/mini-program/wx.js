@@ -2,6 +2,8 @@
 // A stand-in for the `wx` object of a phone. It has the rules of WeChat that a client could break unnoticed:
 //
 // * Only the documented HTTP methods, 10 concurrent requests and transfers, 5 sockets, and a fixed Referer.
+// * Requests and downloads share six connections to a host, unless `enableHttp2` is set. The others wait, while their timeout runs.
+// * `phone.loginsPerSecondMax` records the rate of `wx.login`. WeChat allows 4, but answers more with a warning, not a failure.
 // * Five seconds after `phone.hide()`, requests fail with `interrupted` and sockets close. None starts until `phone.show()`.
 //   Unlike on a phone, the app's timers keep running.
 // * `phone.setNetwork()` ends all connections, and on `none` no new one succeeds.
@@ -18,6 +20,7 @@ const path = require('node:path');
 
 const METHODS = ['OPTIONS', 'GET', 'HEAD', 'POST', 'PUT', 'DELETE', 'TRACE', 'CONNECT'];
 const REQUESTS_MAX = 10;
+const CONNECTIONS_PER_HOST = 6;
 const SOCKETS_MAX = 5;
 const TIMEOUT_MS = 60000;
 const BACKGROUND_MS = 5000;
@@ -105,6 +108,10 @@ function createWx({
   const listeners = { show: new Set(), hide: new Set(), network: new Set() };
   const notify = (/** @type {string} */ event, /** @type {Members} */ value) => [...listeners[event]].forEach((listener) => listener(value));
   const launchOptions = () => ({ path: '', query: {}, scene, referrerInfo: {} });
+  const pooled = { maxSockets: CONNECTIONS_PER_HOST, maxCachedSessions: 0 };
+  const pools = new Map([[http, new http.Agent(pooled)], [/** @type {any} */ (https), new https.Agent(pooled)]]);
+  /** @type {number[]} The times of the last second's logins. */
+  let recentLogins = [];
   let networkType = 'wifi';
   let suspended = false;
   /** @type {NodeJS.Timeout | undefined} */
@@ -134,6 +141,7 @@ function createWx({
     /** How many requests and sockets could not start because the app was hidden or the phone offline. */
     refused: 0,
     logins: 0,
+    loginsPerSecondMax: 0,
     concurrentMax: 0,
     /** Writes a temporary file, as choosing a photo does, and returns its path. */
     tempFile(/** @type {string | Uint8Array} */ content, extension = '') {
@@ -199,7 +207,9 @@ function createWx({
     const progress = (/** @type {number} */ done, /** @type {number} */ total) => Math.floor((100 * done) / total);
     try {
       return await new Promise((resolve, reject) => {
-        const request = (options.url.startsWith('https:') ? https : http).request(url, { method, headers, agent: false }, (response) => {
+        const protocol = options.url.startsWith('https:') ? https : http;
+        const agent = api === 'uploadFile' || options.enableHttp2 ? false : pools.get(protocol);
+        const request = protocol.request(url, { method, headers: { connection: 'close', ...headers }, agent }, (response) => {
           emit('headers', { header: response.headers, statusCode: response.statusCode, cookies: response.headers['set-cookie'] ?? [] });
           const total = Number(response.headers['content-length']);
           /** @type {Buffer[]} */
@@ -336,6 +346,8 @@ function createWx({
 
     login: call('login', () => {
       phone.logins++;
+      recentLogins = [...recentLogins.filter((at) => performance.now() - at < 1000), performance.now()];
+      phone.loginsPerSecondMax = Math.max(phone.loginsPerSecondMax, recentLogins.length);
       if (scene === SINGLE_PAGE_SCENE) throw new Error('not available in single-page mode');
       if (obstacle()) throw new Error(obstacle());
       return { code: loginCode() };

@@ -5,6 +5,7 @@ const assert = require('node:assert/strict');
 const { once } = require('node:events');
 const http = require('node:http');
 const { after, before, test } = require('node:test');
+const { until } = require('../lib/wait');
 const { createWx } = require('./wx');
 
 // `/open` is never answered.
@@ -51,6 +52,32 @@ test('at most 10 requests are open, and a change of network ends them', async (t
   phone.setNetwork('none');
   for (const outcome of await Promise.all([...open, call('request', '/')])) assert.match(outcome, /^request:fail net::/);
   assert.deepEqual(changes, [{ isConnected: false, networkType: 'none' }]);
+});
+
+test('requests and downloads share six connections to a host', async (t) => {
+  const { phone, call } = start(t);
+  const held = [];
+  const hold = (request, response) => request.url === '/open' && held.push(response);
+  server.on('request', hold);
+  t.after(() => server.off('request', hold));
+  const open = ['request', 'downloadFile'].flatMap((api) => [1, 2, 3].map(() => call(api, '/open')));
+  await until(() => held.length === 6);
+  assert.equal(await call('request', '/', { timeout: 100 }), 'request:fail timeout');
+  assert.match(await call('request', '/', { enableHttp2: true }), /servicewechat/);
+  assert.match(await call('uploadFile', '/', { filePath: phone.tempFile('a') }), /servicewechat/);
+  const queued = call('request', '/');
+  held[0].end();
+  assert.match(await queued, /servicewechat/);
+  phone.setNetwork('none');
+  await Promise.all(open);
+});
+
+test('the highest rate of logins is recorded', async (t) => {
+  const { wx, phone } = start(t);
+  let now = 0;
+  t.mock.method(performance, 'now', () => now);
+  for (now of [0, 500, 999, 1000, 5000]) await wx.login();
+  assert.deepEqual([phone.logins, phone.loginsPerSecondMax], [5, 3]);
 });
 
 test('the Referer cannot be set', async (t) => {
