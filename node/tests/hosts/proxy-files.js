@@ -16,6 +16,7 @@ function nginx(servers) {
 /** @type {Record<string, (recipe: string, host: string, s3Host: string) => ReturnType<typeof start>>} */
 const PROXIES = {
   'baota.conf': (recipe, host) => nginx(`server { listen ${host};\n${recipe}\n}`),
+  'baota-health.conf': (recipe, host) => nginx(`proxy_cache_valid 1m;\n${recipe.replace('listen 7680', `listen ${host}`)}`),
   'nginx.conf': (recipe, host, s3Host) => nginx(recipe.replace(/^ *listen 443.*/m, `listen ${host};`).replace('7443 ssl', s3Host).replace(/ssl_.*/g, '')),
   Caddyfile(recipe, host, s3Host) {
     const sites = recipe.replace('api.example.com {', `http://${host} {`).replace('api.example.com:7443', `http://${s3Host}`);
@@ -39,4 +40,7 @@ async function startProxy(t, file, port, addresses, nodePort) {
   await proxy.ready(`http://127.0.0.1:${port}`);
 }
 
-module.exports = { FILES: Object.keys(PROXIES), startProxy };
+/** The files that serve apps. */
+const FILES = ['baota.conf', 'nginx.conf', 'Caddyfile'];
+
+module.exports = { FILES, startProxy };

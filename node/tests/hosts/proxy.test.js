@@ -219,8 +219,8 @@ async function findings() {
 const CACHING = 'proxy_buffering on; proxy_ignore_headers Cache-Control; proxy_cache_valid 1m;';
 for (const [index, [setting, locations, expected]] of [
   ['the Baota recipe', RECIPE, []],
-  ['another Host', changed('Host $http_host', 'Host 127.0.0.1'), ['proxy_host']],
-  ['a Host without its port', changed('Host $http_host', 'Host $host'), ['proxy_host']],
+  ['another Host', changed('Host $yunbase_host', 'Host 127.0.0.1'), ['proxy_host']],
+  ['a Host without its port', changed('Host $yunbase_host', 'Host $host'), ['proxy_host']],
   ['no Upgrade', changed(/proxy_set_header Upgrade .*/, ''), ['proxy_websocket']],
   ["Baota's body limit", changed('size 0', 'size 50m'), ['proxy_body_size 100 MiB']],
   ['no X-Forwarded-For', changed(/proxy_set_header X-Forwarded-For .*/, ''), ['proxy_client_address']],
