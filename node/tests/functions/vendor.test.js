@@ -56,6 +56,11 @@ test.before(() => {
       source: 'exports.main = async (event) => ({ statusCode: 200, body: event.path });',
       triggers: [{ type: 'http', path: '/whole' }, { type: 'http', path: '/api/*' }],
     },
+    tickets: {
+      source: `const tcb = require('@cloudbase/node-sdk');
+        exports.main = async ({ env = tcb.SYMBOL_CURRENT_ENV, credentials }) => tcb.init({ env, credentials }).auth().createTicket('admin-1');`,
+      timeout: 60,
+    },
     files: {
       source: `${sdk(`'${OLD_ENV}'`)} exports.main = async ({ name }) => {
         await cloud.uploadFile({ cloudPath: name, fileContent: Buffer.from('content') });
@@ -106,6 +111,33 @@ test('an old environment name is refused with the remedy, and works once it is a
   assert.equal(await (await get(`/storage/${OLD_ENV}/a.txt`)).text(), 'content');
   const { data } = await web(await signIn('ann', OLD_ENV), 'storage.getViewToken', { env: OLD_ENV });
   assert.deepEqual(data, { env: dev.env, aliases: [OLD_ENV], token: '', expiresIn: 7200 });
+});
+
+test('a new ticket key works in a function that uses the old name, and a ticket may name an alias', async () => {
+  const [key] = rows('auth', 'ticket-key', 'create');
+  const ticketOf = (env, credentials = key) => call(`tickets?env=${dev.env}`, { env, credentials });
+  const signInWith = (ticket, env = OLD_ENV) => post(dev.http[0], `/auth/v1/signin/custom?client_id=${env}`, { ticket });
+  const envOf = (ticket) => JSON.parse(Buffer.from(ticket.split('.')[1], 'base64url')).env;
+
+  const renamed = { ...key, env_id: OLD_ENV };
+  const tickets = [await ticketOf(OLD_ENV), await ticketOf(dev.env), await ticketOf(undefined, renamed), await ticketOf(OLD_ENV, renamed)];
+  assert.deepEqual(tickets.map(envOf), [dev.env, dev.env, dev.env, OLD_ENV]);
+  const users = new Set();
+  for (const ticket of tickets) {
+    const { sub, error_description: problem } = await signInWith(ticket);
+    assert.ok(sub, problem);
+    users.add(sub);
+  }
+  assert.equal(users.size, 1);
+
+  // The first environment with the alias keeps it, so a ticket is valid in only one.
+  cli('env', 'create', 'staging');
+  cli('env', 'alias', 'add', OLD_ENV, '--env', 'staging');
+  const [other] = rows('auth', 'ticket-key', 'create', '--env', 'staging');
+  const [named, aliased] = [await ticketOf('staging', other), await ticketOf(OLD_ENV, { ...other, env_id: OLD_ENV })];
+  await eventually(1, async () => assert.ok((await signInWith(named, 'staging')).sub));
+  assert.match((await signInWith(aliased, 'staging')).error_description, /for another environment/);
+  assert.match((await signInWith(await ticketOf(OLD_ENV, other))).error_description, /its key does not belong to this environment/);
 });
 
 test('a view token reads what its user may read, until the user signs out, and is no access token', async () => {

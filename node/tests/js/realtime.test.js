@@ -1,7 +1,7 @@
 'use strict';
 const test = require('node:test');
 const assert = require('node:assert/strict');
-const { _, collection, db, dev, newName, options, packages, sdk } = require('./cluster');
+const { _, collection, db, dev, eventually, newName, options, packages, sdk, yunbase } = require('./cluster');
 const { Watch, describe } = require('./watching');
 const { credential, js1, js2, js3 } = require('./apps');
 
@@ -101,6 +101,19 @@ for (const name of ['js-sdk 1.8.4', 'js-sdk 2.25.6', 'js-sdk 3.7.0']) {
     await watch.close();
   });
 }
+
+test('a watch works in an app that names an alias of its environment', async () => {
+  const env = 'watched-before';
+  yunbase('env', 'alias', 'add', env);
+  const todo = await collection([{ _id: 'a' }]);
+  for (const app of [sdk.init(options({ env })), await js3({ env, accessKey: credential() })]) {
+    const own = app.database().collection(todo.collectionName);
+    await eventually(1, async () => assert.equal((await own.count()).total, 1));
+    const watches = [new Watch(own.where({})), new Watch(own.doc('a'))];
+    for (const watch of watches) await watch.until('the first result', (w) => w.docs.length === 1);
+    for (const watch of watches) await watch.close();
+  }
+});
 
 test('RT10 a watch sees the writes of every node, in the order of the database', async () => {
   const todo = await collection();

@@ -37,6 +37,7 @@ async function handle(req, res) {
     cloud.init({ env: cloud.DYNAMIC_CURRENT_ENV });
     return res.end(JSON.stringify((await cloud.database().collection(body).count()).total));
   }
+  if (route === 'ticket') return res.end(JSON.stringify(require('@cloudbase/node-sdk').init(JSON.parse(body)).auth().createTicket('admin-1')));
   if (process.env.TCB_ENV) console.log(`\x1b[32mserved\x1b[39m \x1b[38;5;3m${req.url}\x1b[0m`);
   return res.end(JSON.stringify({ url: req.url, method: req.method, headers: req.headers, body, flooded: globalThis.flooded }));
 }
@@ -187,9 +188,13 @@ test('the routes /admin and /web get what is no SDK call', async () => {
   }
 });
 
-test('a route takes an alias of its environment', async () => {
+test('a route and createTicket take an alias of their environment', async () => {
   await cli('env', 'alias', 'add', `${env}-old`);
   await retry(async () => assert.equal((await request(`${urls[0]}/http/${env}-old/open/a`)).json.headers['x-wx-env'], env));
+  const [credentials] = await cli('auth', 'ticket-key', 'create');
+  const post = async (route, body) => (await fetch(urls[0] + route, { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) })).json();
+  const ticket = await post(`/http/${env}/open/ticket`, { env: `${env}-old`, credentials });
+  assert.ok((await post(`/auth/v1/signin/custom?client_id=${env}-old`, { ticket })).access_token);
 });
 
 test('invoke rules apply to HTTP functions and services', async (t) => {

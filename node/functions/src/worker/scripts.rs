@@ -49,6 +49,7 @@ const FILES: &[(&str, &str)] = &[
     ("server.js", include_str!("js/server.js")),
     ("sources.js", include_str!("js/sources.js")),
     ("thread.js", include_str!("js/thread.js")),
+    ("tickets.js", include_str!("js/tickets.js")),
     ("turns.js", include_str!("js/turns.js")),
     ("vendor.js", include_str!("js/vendor.js")),
     ("windows.js", include_str!("js/windows.js")),

@@ -6,7 +6,7 @@
 use bson::doc;
 use rsa::pkcs8::{EncodePrivateKey as _, EncodePublicKey as _, LineEnding};
 use serde::Deserialize;
-use yunbase_base::call::LoginType;
+use yunbase_base::call::{KeyDirectory as _, LoginType};
 
 use crate::error::{AuthError, AuthResult, Reason};
 use crate::records::{TICKET_KEYS, TicketKeyRecord};
@@ -98,8 +98,13 @@ impl Auth {
         let ticket: Ticket = jws::verify_rs256(token, &key.public_key)
             .map_err(|_| refused("its signature does not match its key"))?;
         let (now, skew) = (scope.now_ms as f64, self.limits.clock_skew_ms as f64);
-        if ticket.env != scope.env {
-            return Err(refused("it is for another environment"));
+        // A restored copy has the keys and aliases of its original, so an alias counts only where it leads without credentials.
+        if ticket.env != scope.env
+            && self.map.resolve_alias(&ticket.env, None).as_ref() != Some(&scope.env)
+        {
+            return Err(refused(
+                "it is for another environment; check the `env` of the code that calls createTicket",
+            ));
         }
         // JSON has no number that is neither more nor less than another, so plain comparisons leave no gap.
         if ticket.exp + skew <= now {

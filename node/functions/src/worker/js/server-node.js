@@ -32,6 +32,7 @@ if (isMainThread && process.env.YUNBASE_SERVER) {
   load('./removed-apis').start();
   load('./network').start(network);
   load('./guard').guard().startForRequests(findings);
+  load('./tickets').start();
   if (preload !== null) load('./packages').offer({ ...preload, isAhead: false });
   if (port !== VENDOR_PORT) movePort(port);
 }

@@ -22,6 +22,7 @@ const printing = require('./printing');
 const removedApis = require('./removed-apis');
 const requests = require('./requests');
 const sdk = require('./sdk');
+const tickets = require('./tickets');
 const server = require('./server');
 const work = require('./work');
 
@@ -51,6 +52,7 @@ function start(options) {
   intervals.start();
   work.start();
   sdk.start();
+  tickets.start();
   compiled.start(options.network.proxyPort !== null, resultBytesMax);
   const loaded = compiled.begin();
   if (options.preload !== null) packages.offer(options.preload);
