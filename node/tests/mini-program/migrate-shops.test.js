@@ -74,10 +74,11 @@ async function openShop(env, called, functions, files = {}) {
       return (await auth('signin', { username: 'bo_bo', password })).access_token;
     },
 
-    /** Checks that the report offered exactly `expected`, and deploys the project with it. */
+    /** Checks that the report offered exactly `expected` and to close the orders, and deploys the project with that. */
     async applyOffers(expected) {
-      assert.deepEqual(Object.fromEntries(edits.map((edit) => [edit.path.join('.'), edit.value])), expected);
-      if (edits.length) await migrate('--apply', edits.map(({ id }) => id).join());
+      const offered = Object.fromEntries(edits.map((edit) => [edit.path.join('.'), edit.value]));
+      assert.deepEqual(offered, { 'collections.orders.rules': 'ADMINONLY', ...expected });
+      await migrate('--apply', edits.map(({ id }) => id).join());
       const again = await migrate();
       assert.deepEqual([again.changes, again.edits], [[], []]);
       await cli('deploy', project);
@@ -116,10 +117,10 @@ test('a checkout that is its own callback places orders once its offer is applie
   await shop.forgeAndPay(['buy']);
 });
 
-test('a separate callback and its helper need no offer', async () => {
+test('a separate callback needs no offer, and its helper is closed by one', async () => {
   const paid = "return (await cloud.callFunction({ name: 'grant', data: event })).result;";
   const shop = await openShop('separate', ['buy'], { buy: order('paid'), paid, grant: SETTLE });
-  await shop.applyOffers({});
+  await shop.applyOffers({ 'functions.grant.callers': ['paid'] });
   await assert.rejects(shop.call('relay', { to: 'grant', text: '{"outTradeNo": "any"}' }), /callers/);
   await shop.forgeAndPay(['paid', 'grant']);
 });

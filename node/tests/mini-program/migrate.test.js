@@ -55,7 +55,7 @@ test('a dry run changes nothing, and its diff is what a real run does', () => {
   const printed = yunbase(...words, '--dry-run');
   assert.deepEqual(contents(project), PROJECT);
   assert.match(printed, /\d\. Run this service yourself.*\n +miniprogram\/pages\/index\/index\.js:4\n/);
-  assert.match(printed, /Money and access:\n +1\. Set the rules.*\n +teas: \S+:\d+ → "ADMINWRITE" \[teas-\w{6}\] \(every user reads all\)\n/);
+  assert.match(printed, /Money and access:\n +1\. Pages use these collections.*\n(.*\n){8} +teas: \S+:\d+ → "READONLY" \[teas-\w{6}\] or "PRIVATE"/);
   assert.doesNotMatch(printed, /--env NAME/);
   assert.match(printed, /socket +wss:\/\/a\.example\.com;wss:\/\/b\.example\.com:8443/);
   assert.doesNotMatch(printed, /不校验合法域名/);
@@ -93,7 +93,7 @@ test('bad arguments are refused before anything is written', () => {
   const project = folder(PROJECT);
   for (const [words, status, message] of [
     [['--url', 'api.example.com'], 2, /expected http:\/\/ or https:\/\//],
-    [['--url', url, '--apply', 'teas-000000'], 5, /does not offer `teas-000000`/],
+    [['--url', url, '--apply', 'teas-000000'], 5, /does not offer `teas-000000`.* teas-\w{6} \("PRIVATE"\)/],
     [['--url', url, '--env', "a'b"], 2, /invalid environment name/],
     [['--url', url, '--data', folder({ 'database_export-Zk3.json': '{}' }), ...target], 2, /rename each .* to COLLECTION\.json/],
     [['--url', url, '--files', folder(FILES), '--target', url, '--env', 'demo'], 3, /no credentials/],
@@ -155,55 +155,59 @@ test('existing data is kept unless --overwrite is given, and a rejected row fail
   assert.deepEqual(stored(), [[{ _id: 'a', n: 2 }], 'second']);
 });
 
-test('the suggested rules show users their own documents and no others', async (t) => {
-  const project = folder({
-    'app.json': '{"pages": ["index"]}',
-    'app.js': "wx.cloud.init({ env: 'demo' });\nApp({});",
-    'index.wxml': '<view/>',
-    'index.js': `const db = wx.cloud.database();
-      Page({ use(me, friend, from) {
-        db.collection('orders').where({ buyer: me }).get();
-        db.collection('mail').add({ data: { from, to: friend.openid } });
-        db.collection('mail').where({ to: me }).get();
-      } });`,
-    'cloudfunctions/buy/index.js': `exports.main = async ({ phone }) => {
-      await db.collection('orders').add({ data: { buyer: cloud.getWXContext().OPENID, phone } });
-      await db.collection('sessions').add({ data: { token: 1 } });
-      return cloud.cloudPay.unifiedOrder({ functionName: 'paid' });
-    };`,
-    'cloudfunctions/paid/index.js': 'exports.main = () => ({ errcode: 0 });',
+test('two apps with common functions work, each with the rules that its owner chose', async (t) => {
+  const app = (name, page) => ({
+    [`${name}/project.config.json`]: '{"cloudfunctionRoot": "../fns/"}',
+    [`${name}/app.json`]: '{"pages": ["index"]}',
+    [`${name}/app.js`]: "wx.cloud.init({ env: 'pair' });\nApp({});",
+    [`${name}/index.wxml`]: '<view/>',
+    [`${name}/index.js`]: `const db = wx.cloud.database();\nPage({ use(openid) { ${page} } });`,
   });
-  const report = json('migrate', project, '--url', url, '--env', 'rules');
-  const declared = JSON.parse(contents(project)['yunbase.json']);
-  assert.deepEqual(declared.policy, { compatibility: '0.6', invoke_default: "auth.loginType == 'WECHAT'", 'invoke.buy': "auth.loginType == 'WECHAT'" });
-  assert.deepEqual(declared.functions, { paid: { callers: ['@wechat'] } });
-  assert.deepEqual(declared.collections.sessions, { rules: 'ADMINONLY' });
-  const apply = ['migrate', project, '--url', url, '--env', 'rules', '--apply', report.edits.map(({ id }) => id).join()];
-  assert.match(json(...apply, '--dry-run').diff, /^\+.*"invoke\.buy": false/m);
-  apply[apply.length - 1] = report.edits.filter((edit) => edit.path[0] === 'collections').map(({ id }) => id).join();
-  for (const count of [2, 0]) {
-    const { applied, without_rules: left } = json(...apply);
-    assert.deepEqual([applied.length, left], [count, []]);
+  const top = folder({
+    ...app('a', "wx.cloud.callFunction({ name: 'order' }); db.collection('addresses').where({ openid }).get();"),
+    ...app('b', "wx.cloud.callFunction({ name: 'ship' }); db.collection('parcels').get();"),
+    'fns/order/index.js': "exports.main = () => 'ordered'; exports.list = (db) => db.collection('parcels').get();",
+    'fns/ship/index.js': "exports.main = () => 'shipped';",
+  });
+  const env = [...target, '--env', 'pair'];
+  yunbase('env', 'create', 'pair', ...target);
+  for (const [name, collection, mode] of [['b', 'parcels', 'ADMINWRITE'], ['a', 'addresses', 'PRIVATE']]) {
+    const words = ['migrate', path.join(top, name), '--url', url, '--env', 'pair'];
+    const { edits, findings, collections } = json(...words);
+    assert.deepEqual([findings, edits.filter((edit) => edit.recommended), collections.includes('parcels')], [[], [], true]);
+    const { id } = edits.find((edit) => edit.path[1] === collection && edit.value === mode);
+    for (const count of [1, 0]) {
+      const { applied, without_rules: left } = json(...words, '--apply', id);
+      assert.deepEqual([applied.length, left], [count, []]);
+    }
+    yunbase('deploy', path.join(top, name), ...env);
   }
-  writeFileSync(path.join(project, 'yunbase.json'), JSON.stringify({ ...JSON.parse(contents(project)['yunbase.json']), aliases: [] }));
-  writeFileSync(path.join(project, 'cloudfunctions/buy/index.js'), 'exports.main = () => process.env.WX_OPENID;');
-  const env = [...target, '--env', 'rules'];
-  yunbase('env', 'create', 'rules', ...target);
-  yunbase('deploy', project, ...env);
+  yunbase('db', 'insert', 'parcels', '{"no": 1}', ...env);
 
-  const [ann, bob] = await Promise.all([0, 1].map(async () => {
-    const phone = new Phone(project).launch();
+  const [buyer, courier] = ['a', 'b'].map((name) => {
+    const phone = new Phone(path.join(top, name)).launch();
     t.after(() => phone.close());
-    const { cloud } = phone.wx;
-    return { cloud, db: cloud.database(), openid: (await cloud.callFunction({ name: 'buy' })).result };
-  }));
-  await assert.rejects(ann.cloud.callFunction({ name: 'paid' }), /callers/);
-  yunbase('db', 'insert', 'orders', JSON.stringify({ buyer: bob.openid }), ...env);
-  await ann.db.collection('mail').add({ data: { from: ann.openid, to: bob.openid } });
-  for (const [name, filter] of [['orders', { buyer: bob.openid }], ['mail', { to: bob.openid }]]) {
-    assert.equal((await bob.db.collection(name).where(filter).get()).data.length, 1);
-    await assert.rejects(ann.db.collection(name).where(filter).get(), { errCode: -502003 });
-  }
+    return phone.wx.cloud;
+  });
+  const count = async (cloud, name) => (await cloud.database().collection(name).where({ openid: undefined }).get()).data.length;
+  assert.equal((await buyer.callFunction({ name: 'order' })).result, 'ordered');
+  assert.equal((await courier.callFunction({ name: 'ship' })).result, 'shipped');
+  await buyer.database().collection('addresses').add({ data: { city: '杭州' } });
+  assert.deepEqual([await count(buyer, 'addresses'), await count(courier, 'addresses'), await count(courier, 'parcels')], [1, 0, 1]);
+});
+
+test('a function answers at the path that a page requests once that offer is applied', async () => {
+  const project = folder({
+    'app.json': '{}',
+    'app.js': "wx.request({ url: 'https://old.service.tcloudbase.com/login' });",
+    'cloudfunctions/login/index.js': 'exports.main = (event) => event.queryStringParameters.code;',
+  });
+  const { edits } = json('migrate', project, '--url', url);
+  yunbase('migrate', project, '--url', url, '--apply', edits.map(({ id }) => id).join());
+  yunbase('env', 'create', 'paths', ...target);
+  yunbase('deploy', project, ...target, '--env', 'paths');
+  const response = await fetch(`${url}/http/paths/login?code=tea`, { headers: { connection: 'close' } });
+  assert.equal(await response.text(), 'tea');
 });
 
 test('a Taro project gets the client as an ES module', async () => {

@@ -1,4 +1,4 @@
-//! `--apply`: makes the edits of `yunbase.json` that the owner has chosen from the report, all of them or none.
+//! Makes the edits of `yunbase.json` that the owner has chosen, with `--apply` or at a terminal, all of them or none.
 
 use serde_json::Value;
 use yunbase_cli::exit::Exit;
@@ -14,14 +14,14 @@ use crate::tree::Tree;
 /// The length of the longest path of an edit, `functions.NAME.envVariables.VARIABLE`.
 const PATH_MAX: usize = 4;
 
-/// Runs `plan`, and again with the edits that `ids` name, so that the report shows only what is left.
+/// Runs `plan`, and again with the edits that `choose` returns, so that the report shows only what is left.
 pub(crate) fn plan_with(
-    ids: &[String],
+    choose: impl FnOnce(&Report) -> Result<Vec<Edit>, CliError>,
     export: &mut Export,
     plan: impl Fn(&Export) -> Result<(Tree, Report), CliError>,
 ) -> Result<(Tree, Report), CliError> {
     let (tree, report) = plan(export)?;
-    let edits = choose(ids, &report)?;
+    let edits = choose(&report)?;
     if edits.is_empty() {
         return Ok((tree, report));
     }
@@ -50,7 +50,7 @@ fn refusal(exit: Exit, message: &Text) -> CliError {
 }
 
 /// The edits that `ids` name, without those that the file already has.
-fn choose(ids: &[String], report: &Report) -> Result<Vec<Edit>, CliError> {
+pub(crate) fn choose(ids: &[String], report: &Report) -> Result<Vec<Edit>, CliError> {
     let mut chosen: Vec<Edit> = Vec::new();
     // PowerShell can pass a list with spaces in place of its commas.
     for id in ids.iter().flat_map(|id| id.split_whitespace()) {
@@ -60,7 +60,7 @@ fn choose(ids: &[String], report: &Report) -> Result<Vec<Edit>, CliError> {
             if is_applied(id, &[], &report.settings) {
                 continue;
             }
-            return Err(unknown(id));
+            return Err(unknown(id, report));
         };
         match chosen.iter().find(|other| other.path == edit.path) {
             None => chosen.push(edit.clone()),
@@ -80,15 +80,26 @@ fn choose(ids: &[String], report: &Report) -> Result<Vec<Edit>, CliError> {
     Ok(chosen)
 }
 
-fn unknown(id: &str) -> CliError {
+fn unknown(id: &str, report: &Report) -> CliError {
     match id.rsplit_once('-') {
-        Some((_, hash)) if hash.len() == 6 => refusal(
-            Exit::Conflict,
-            &text!(
-                "--apply: the report does not offer `{id}`, so nothing was written; the code or yunbase.json may have changed. Run the command without --apply, and choose again",
-                "--apply：报告中没有 `{id}`，因此没有写入任何内容；代码或 yunbase.json 可能已有改动。请去掉 --apply 运行本命令，然后重新选择"
-            ),
-        ),
+        Some((name, hash)) if hash.len() == 6 => {
+            let offered = report.edits.iter().map(|offer| &offer.edit);
+            let others: Vec<String> = offered
+                .filter(|edit| edit.id().starts_with(&format!("{name}-")))
+                .map(|edit| format!("{} ({})", edit.id(), edit.value()))
+                .collect();
+            let message = match &*others.join(", ") {
+                "" => text!(
+                    "--apply: the report does not offer `{id}`, so nothing was written; the code or yunbase.json may have changed. Run the command without --apply, and choose again",
+                    "--apply：报告中没有 `{id}`，因此没有写入任何内容；代码或 yunbase.json 可能已有改动。请去掉 --apply 运行本命令，然后重新选择"
+                ),
+                others => text!(
+                    "--apply: the report does not offer `{id}`, so nothing was written. Write the value into yunbase.json yourself, or choose from {others}",
+                    "--apply：报告中没有 `{id}`，因此没有写入任何内容。请自行把取值写入 yunbase.json，或从以下各项中选择：{others}"
+                ),
+            };
+            refusal(Exit::Conflict, &message)
+        }
         _ => refusal(
             Exit::Usage,
             &text!(

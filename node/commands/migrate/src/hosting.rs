@@ -14,7 +14,7 @@ use crate::layout::{CLOUDBASERC, Kind, Layout};
 use crate::report::{Finding, Step, Task};
 use crate::text::line_of;
 use crate::tree::{Tree, child, extension, file_name, is_within, parent, relative, resolve};
-use output::output;
+use output::{base_path, output};
 
 const INDEX: &str = "index.html";
 /// An app with one of these has paths that are not files.
@@ -32,18 +32,20 @@ pub(crate) struct Site {
 
 impl Site {
     fn new(tree: &Tree, folder: Option<String>, mount: &str) -> Self {
-        let manifest = folder
-            .as_deref()
-            .map(|folder| {
-                let builds_it = |package: &&str| output(tree, package).as_deref() == Some(folder);
-                let package = folders_with(tree, "package.json").find(builds_it);
-                manifest(tree, package.unwrap_or(parent(folder)))
-            })
-            .unwrap_or_default();
+        let package = folder.as_deref().and_then(|folder| {
+            let builds_it = |package: &&str| output(tree, package).as_deref() == Some(folder);
+            folders_with(tree, "package.json").find(builds_it)
+        });
+        let above = package.or(folder.as_deref().map(parent));
+        let manifest = above.map(|it| manifest(tree, it)).unwrap_or_default();
         let has_router = ROUTERS.iter().any(|name| depends_on(&manifest, name));
+        let mut mount = resolve("", mount).unwrap_or_else(|| mount.to_owned());
+        if let Some(package) = package.filter(|_| mount.is_empty()) {
+            mount = base_path(tree, package).unwrap_or_default();
+        }
         Self {
             folder,
-            mount: resolve("", mount).unwrap_or_else(|| mount.to_owned()),
+            mount,
             fallback: has_router.then(|| INDEX.to_owned()),
         }
     }
@@ -257,9 +259,14 @@ pub(crate) fn step(tree: &Tree, layout: &Layout, sites: &[Site]) -> Option<Step>
                 format!("{folder} → DIR/{}", site.mount)
             };
             let parts = Vec::from_iter(sites.iter().copied().map(part)).join(", ");
+            let fallback = sites.iter().find_map(|site| {
+                let page = child(&site.mount, site.fallback.as_ref()?);
+                Some(format!(" --fallback {}", word(&page)))
+            });
+            let fallback = fallback.unwrap_or_default();
             text!(
-                "An environment has one site, and all its files are public. Copy the built pages, without functions and settings, into one folder ({parts}), each app to a path of its own, and publish it with `yunbase site deploy DIR`.",
-                "每个环境只有一个网站，其中的文件都是公开的。请把构建好的页面（不含云函数和配置）复制到同一个目录（{parts}），每个应用各占一个路径，然后用 `yunbase site deploy DIR` 发布。"
+                "An environment has one site, and all its files are public. Copy the built pages, without functions and settings, into one folder ({parts}), each app to a path of its own for which it was built, and publish it with `yunbase site deploy DIR{fallback}`.",
+                "每个环境只有一个网站，其中的文件都是公开的。请把构建好的页面（不含云函数和配置）复制到同一个目录（{parts}），每个应用各占一个路径，且须与构建时指定的路径一致，然后用 `yunbase site deploy DIR{fallback}` 发布。"
             )
         }
     };

@@ -3,7 +3,7 @@
 mod back_end;
 mod other_apps;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 use yunbase_cli::exit::Exit;
@@ -305,16 +305,29 @@ fn independent_packages(tree: &Tree, kind: Kind, root: &str) -> Result<Vec<Packa
     let declared = lists.into_iter().flatten().flatten();
     let independent = declared.filter(|package| package["independent"] == true);
     let folders = independent.filter_map(|package| resolve(root, package["root"].as_str()?));
+    let skills = skill_folders(&manifest, root);
+    let skills = skills.flat_map(|folder| ["index.ts", "index.js"].map(|it| child(&folder, it)));
+    let skills = Vec::from_iter(skills.filter(|path| tree.has(path)));
     let packages = folders
         .filter(|folder| folder != root && is_within(folder, root))
         .map(|folder| Package {
             entries: match kind {
                 Kind::MiniGame => kind.entries(tree, &folder),
-                _ => view_scripts(tree, &folder),
+                _ => {
+                    let own = skills.iter().filter(|path| is_within(path, &folder));
+                    let entries = own.cloned().chain(view_scripts(tree, &folder));
+                    BTreeSet::from_iter(entries).into_iter().collect()
+                }
             },
             root: folder,
         });
     Ok(packages.filter(|found| !found.entries.is_empty()).collect())
+}
+
+/// The folders of the skills for WeChat's AI mode. Each runs its `index.js` in a context of its own.
+pub(crate) fn skill_folders(manifest: &Value, root: &str) -> impl Iterator<Item = String> {
+    let skills = manifest["agent"]["skills"].as_array().into_iter().flatten();
+    skills.filter_map(|skill| resolve(root, skill["path"].as_str()?))
 }
 
 /// The scripts of all pages and components, because a component loads before the page that uses it.

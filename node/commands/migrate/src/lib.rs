@@ -12,7 +12,7 @@
 //! | `phone_check` | adds and removes the page that tests a phone |
 //! | `web` | finds the code that uses js-sdk, and points it at the cluster |
 //! | `views` | makes `cloud://` ids load in WXML |
-//! | `survey`, `project_file` | find names, callers and unsupported features; choose access; write `yunbase.json` |
+//! | `survey`, `project_file` | find names, callers and unsupported features; check rules; write `yunbase.json` |
 //! | `commands`, `hosting` | find and replace the commands of the vendor's CLI; find the sites and their rewrites |
 //! | `cloudbaserc` | the members of the vendor's configuration that `yunbase deploy` ignores |
 //! | `inferred` | copies to `yunbase.json` the settings that `yunbase deploy` would not find |
@@ -20,7 +20,8 @@
 //! | `flow` | follows values through the scripts, for the survey |
 //! | `export`, `pull` | import exported collections and files; copy them from the vendor |
 //! | `report`, `diff` | output |
-//! | `apply` | makes the edits that the owner chooses from the report |
+//! | `presets`, `questions` | the vendor's presets for access; ask for them at a terminal |
+//! | `apply` | makes the edits that the owner chooses |
 //! | `script`, `json`, `wxml`, `server` | parse scripts, JSON, markup and `--url` |
 //! | `text` | line numbers, and edits of text |
 
@@ -40,8 +41,10 @@ mod json;
 mod layout;
 mod phone_check;
 mod plan;
+mod presets;
 mod project_file;
 mod pull;
+mod questions;
 mod refusals;
 mod report;
 mod script;
@@ -74,6 +77,7 @@ use server::ServerUrl;
 const HELP: &str = "\
 Without --pull, --data and --files the command works offline and needs no credentials.
 --env, if given on the command line, is also written into the install call and replaces the app's own environment name.
+At a terminal it asks for the rules of collections and files, unless --apply, --dry-run or -o is given.
 The report is text unless -o json or -o jsonl is given. The text is Chinese under a Chinese locale.
 
 Examples:
@@ -184,7 +188,13 @@ impl Invocation {
             urls: command.url,
             env,
         };
-        let (tree, mut report) = apply::plan_with(&command.apply, &mut export, |export| {
+        let asks = command.apply.is_empty() && !command.dry_run && command.output.output.is_none();
+        let choose = |report: &report::Report| match asks {
+            true => questions::ask_at_terminal(report)
+                .map_err(|error| CliError::failed(format!("cannot use the terminal: {error}"))),
+            false => apply::choose(&command.apply, report),
+        };
+        let (tree, mut report) = apply::plan_with(choose, &mut export, |export| {
             plan::plan(
                 directory,
                 &options,

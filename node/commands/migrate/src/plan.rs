@@ -12,7 +12,7 @@ use crate::export::Export;
 use crate::layout::{Kind, Layout};
 use crate::report::{Changed, Domains, Finding, Report, Step, Task};
 use crate::survey::{self, Survey};
-use crate::tree::{Tree, child};
+use crate::tree::{Tree, child, is_outside};
 use crate::{
     before_upload, commands, diff, hosting, inferred, install, phone_check, project_file, views,
     web,
@@ -28,6 +28,9 @@ pub(crate) fn plan(
 ) -> Result<(Tree, Report), CliError> {
     let mut tree = Tree::open(folder)?;
     let mut layout = Layout::find(&tree)?;
+    for folder in layout.functions.values().filter(|it| is_outside(it)) {
+        tree.include(folder)?;
+    }
     let installed = install::stage(&mut tree, &layout, options, &mut findings)?;
     if layout.kind == Kind::MiniProgram {
         views::stage(&mut tree, &layout, &mut findings)?;
@@ -59,7 +62,6 @@ pub(crate) fn plan(
         let existing = tree.json(&path)?;
         survey = survey::run(&tree, &layout, &web, &existing, !dry_run, &mut findings);
         let unsurveyed = layout.strings_of_other_apps(&tree);
-        survey.closed.retain(|name| !unsurveyed.contains(name));
         survey
             .proposals
             .retain(|it| !unsurveyed.contains(it.edit.name()));
@@ -138,6 +140,10 @@ pub(crate) fn plan(
     };
     report.configure.extend(last_steps);
     report.configure.extend(check);
+    if !installed.is_built {
+        let folder = tree.display(&layout.project);
+        report.configure.push(doctor_step(&folder));
+    }
     report.complete(&tree);
     Ok((tree, report))
 }
@@ -153,6 +159,16 @@ fn command_line(folder: &Path, options: &install::Options) -> String {
     );
     words.extend(options.env.iter().map(|env| format!("--env {env}")));
     words.join(" ")
+}
+
+fn doctor_step(folder: &str) -> Step {
+    Step {
+        topic: "doctor",
+        message: text!(
+            "Before you go live, try the app on `yunbase dev`: run this command with its URL, deploy there, and click through every page as two users. Then run `yunbase doctor` in {folder}. It lists the requests that did not work, and their fixes.",
+            "上线之前，请在 `yunbase dev` 上试用：用它的 URL 运行本命令并部署，以两个用户的身份操作每个页面，然后在 {folder} 中运行 `yunbase doctor`。它会列出没有成功的请求及其修复方法。"
+        ),
+    }
 }
 
 fn push_step(appid: &str, survey: &Survey) -> Text {
@@ -255,8 +271,8 @@ fn steps(tree: &Tree, layout: &Layout, survey: &Survey, findings: &[Finding]) ->
     add(
         "rules",
         text!(
-            "Copy the access rules of collections and files, and the indexes, from the vendor's console into {file}, or use --pull; a project folder does not contain them.",
-            "把云开发控制台中集合和文件的安全规则以及索引抄写到 {file}，或使用 --pull；项目目录中没有这些内容。"
+            "Copy the indexes and any custom rules from the vendor's console into {file}, or use --pull; a project folder does not contain them.",
+            "把云开发控制台中的索引和自定义安全规则抄写到 {file}，或使用 --pull；项目目录中没有这些内容。"
         ),
     );
     if !survey.variables.is_empty() {

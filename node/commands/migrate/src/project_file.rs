@@ -13,7 +13,7 @@ use yunbase_cli::language::Text;
 use crate::install::CLIENT;
 use crate::report::Finding;
 use crate::script::has_code;
-use crate::survey::{CLOSED, Survey};
+use crate::survey::Survey;
 use crate::text::{BYTE_ORDER_MARK, line_ending};
 use crate::tree::{Tree, file_name};
 use crate::web::WRAPPER;
@@ -142,13 +142,12 @@ fn merge(
     for (setting, chosen) in &survey.invoke_rules {
         add(&["policy", setting], chosen.rule.clone())?;
     }
-    if let Some((mode, _)) = &survey.files.chosen {
+    if let Some(mode) = survey.files.chosen {
         add(&["files", "rules"], json!(mode))?;
     }
     for name in survey.collections.difference(&survey.seeded) {
-        let closed = survey.closed.contains(name).then(|| json!(CLOSED));
         let path = ["collections", name, "rules"];
-        match survey.declared_rules.get(name).cloned().or(closed) {
+        match survey.declared_rules.get(name).cloned() {
             // Without its rules, the collection stays undeclared, or a deploy would create it open to users.
             Some(rules)
                 if has(existing, &path) || !saved.allow_or_offer(&path, &rules, findings) => {}

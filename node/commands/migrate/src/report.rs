@@ -14,6 +14,7 @@ use yunbase_cli::language::{Language, Text};
 use yunbase_pull::Pulled;
 
 use crate::export::Imported;
+use crate::presets::Subject;
 use crate::script::Unreadable;
 use crate::server::ServerUrl;
 use crate::text::line_of;
@@ -46,7 +47,7 @@ impl Task {
             }
             "manager" | "merchant" | "model" | "web" => Self::EditCode,
             "aliases" | "collection" | "rules" => Self::EditProjectFile,
-            "library" | "plugin" | "seed" | "skipped" | "syntax" => Self::Check,
+            "library" | "option" | "plugin" | "seed" | "skipped" | "syntax" => Self::Check,
             _ => Self::Copy,
         }
     }
@@ -131,6 +132,11 @@ impl Finding {
         self
     }
 
+    pub(crate) fn offer_presets(mut self, subject: Subject<'_>) -> Self {
+        self.edits.extend(subject.edits());
+        self
+    }
+
     fn place(&self, language: Language) -> (&str, Option<usize>) {
         match (&self.subject, &self.start) {
             (Some(subject), _) => (subject.get(language), None),
@@ -169,26 +175,14 @@ pub(crate) struct WithoutRules {
     /// The first use.
     pub(crate) file: String,
     pub(crate) line: usize,
-    /// The member of `collections` that fits the uses best, and why.
+    /// Its member of `collections`, which has no rules.
     pub(crate) add: String,
     pub(crate) reason: Text,
-    /// The rules in `add`; `None` if the code shows none that both work and are safe.
+    /// The queries that may fail under the default.
+    pub(crate) refused: BTreeSet<Refused>,
+    /// Whether a function must create it before it gets rules.
     #[serde(skip)]
-    pub(crate) rules: Option<Value>,
-    /// The queries that may fail under `rules`, or else under the default.
-    pub(crate) refused: Vec<Refused>,
-    /// The modes between which the owner may choose, if there are no `rules`.
-    #[serde(skip)]
-    pub(crate) choices: &'static [&'static str],
-}
-
-impl WithoutRules {
-    fn edits(&self) -> Vec<Edit> {
-        let path = ["collections", &self.collection, "rules"];
-        let choices = self.choices.iter().map(|&mode| Value::from(mode));
-        let values = self.rules.iter().cloned().chain(choices);
-        values.map(|rules| Edit::new(&path, &rules)).collect()
-    }
+    pub(crate) is_seeded: bool,
 }
 
 /// A query of a page that rules do not admit, or that could not be checked.
@@ -279,7 +273,7 @@ pub(crate) struct Report {
     pub(crate) configure: Vec<Step>,
     pub(crate) domains: Domains,
     pub(crate) edits: Vec<Offer>,
-    /// The edits that `--apply` has made in this run.
+    /// The edits that the owner has chosen in this run.
     pub(crate) applied: Vec<Edit>,
     #[serde(skip)]
     pub(crate) proposals: Vec<Proposal>,
@@ -312,19 +306,14 @@ impl Report {
                 (proposal.file, proposal.line) = (file, Some(line));
             }
         }
-        let proposed = self.proposals.iter().map(|it| (it.edit.clone(), true));
-        let rules = self.without_rules.iter().flat_map(|it| {
-            // With rules, a deploy would create a collection that a function must create itself.
-            let is_declared = self.settings["collections"].get(&it.collection).is_some();
-            let is_safe = is_declared && it.rules.is_some() && it.refused.is_empty();
-            it.edits().into_iter().map(move |edit| (edit, is_safe))
-        });
+        let proposed = self.proposals.iter().map(|it| it.edit.clone());
+        let collections = self.without_rules.iter();
+        let rules = collections.flat_map(|it| Subject::Collection(&it.collection).edits());
         let used = self.findings.iter().filter(|it| it.task != Task::Unused);
-        let choices = used
-            .flat_map(|it| &it.edits)
-            .map(|edit| (edit.clone(), false));
-        for (edit, recommended) in proposed.chain(rules).chain(choices) {
+        let choices = used.flat_map(|it| it.edits.iter().cloned());
+        for edit in proposed.chain(rules).chain(choices) {
             if self.edits.iter().all(|offer| offer.edit != edit) {
+                let recommended = false;
                 self.edits.push(Offer { edit, recommended });
             }
         }

@@ -15,15 +15,14 @@ mod mentions;
 mod notices;
 mod orders;
 mod permissions;
-mod queries;
 mod reach;
 mod replacements;
 mod requests;
+mod routes;
+mod rules;
 mod signs;
 mod sources;
-mod suggestions;
 mod unsupported;
-mod uses;
 mod verdicts;
 mod web;
 
@@ -36,17 +35,17 @@ use yunbase_cli::text;
 use crate::export::Export;
 use crate::install::{CLIENT, Options};
 use crate::layout::{Kind, Layout};
+use crate::presets::CLOSED;
 use crate::report::{Access, Finding, Proposal, Step, Task, WithoutRules};
 use crate::tree::{Tree, child, extension, parent};
 use crate::web::Web;
+pub(crate) use functions::missing_package;
 use invoke_rules::Callers;
 pub(crate) use invoke_rules::{InvokeRule, is_for_web_users, is_for_wechat_users};
 use sources::Sources;
 pub(crate) use sources::is_excluded;
 
 pub(crate) const FILE_ID_SCHEME: &str = "cloud://";
-/// The rules that admit no user.
-pub(crate) const CLOSED: &str = "ADMINONLY";
 
 /// What the source code uses.
 #[derive(Debug, Default)]
@@ -55,11 +54,9 @@ pub(crate) struct Survey {
     pub(crate) collections: BTreeSet<String>,
     /// Those of `collections` that a function fills only if it can create them, so that a deploy must not.
     pub(crate) seeded: BTreeSet<String>,
-    uses: BTreeMap<String, uses::Uses>,
+    uses: BTreeMap<String, collections::Uses>,
     /// The rules that `cloudbaserc.json` gives to collections.
     pub(crate) declared_rules: BTreeMap<String, Value>,
-    /// The collections that only functions and web admins use, and that the project file does not have yet.
-    pub(crate) closed: BTreeSet<String>,
     /// The environment variables that functions read, other than those of the platform.
     pub(crate) variables: BTreeSet<String>,
     /// The invoke rules that differ from the production preset, by setting.
@@ -104,10 +101,10 @@ pub(crate) fn run(
     let sources = Sources::read(tree, layout, web_code, staged, &mut survey, findings);
     environments::find(tree, &sources, &mut survey, findings);
     let web_names = web::names(tree, &sources);
-    let knows_pages = collections::find(&sources, &mut survey, findings);
+    collections::find(&sources, &mut survey, findings);
     survey.take_declared_rules(tree, layout, project_file, findings);
-    collections::close(&sources, knows_pages, &web_names, project_file, &mut survey);
-    suggestions::report(&survey, project_file, findings);
+    collections::offer_closing(&web_names, project_file, &mut survey);
+    rules::report(&survey, project_file, findings);
     let settings = declared::functions(layout);
     let callers = Callers {
         settings: &settings,
@@ -129,8 +126,9 @@ pub(crate) fn run(
         &mut survey,
         findings,
     );
-    functions::find(tree, &sources, &settings, &mut survey, findings);
-    survey.files = files::Files::find(tree, &sources, &survey);
+    functions::find(tree, &sources, &mut survey, findings);
+    routes::report(&sources, &settings, findings);
+    survey.files = files::Files::find(tree, &sources);
     orders::report(&sources, &mut survey, findings);
     permissions::report(tree, &sources, findings);
     replacements::find(&sources, findings);
@@ -209,31 +207,11 @@ impl Survey {
             let members = groups.entry(declarations::LISTED).or_default();
             members.push(format!("\"{name}\": {{\"callers\": {list}}}"));
         }
-        let closed = Value::from(CLOSED);
-        let closed = self.closed.iter().map(|name| {
-            let reason = match self.uses.get(name).is_some_and(|uses| uses.web_place.is_some()) {
-                true => text!(
-                    "The Mini Program does not use these collections. Web pages cannot until you set their rules",
-                    "小程序不使用这些集合。设置安全规则之后，网页才能使用它们"
-                ),
-                false => text!(
-                    "Only functions use these collections",
-                    "只有云函数使用这些集合"
-                ),
-            };
-            (name, &closed, reason)
-        });
-        let declared = self.declared_rules.iter().map(|(name, rules)| {
-            (
-                name,
-                rules,
-                text!(
-                    "These collections have the rules of cloudbaserc.json",
-                    "这些集合沿用 cloudbaserc.json 中的安全规则"
-                ),
-            )
-        });
-        for (name, rules, reason) in closed.chain(declared) {
+        for (name, rules) in &self.declared_rules {
+            let reason = text!(
+                "These collections have the rules of cloudbaserc.json",
+                "这些集合沿用 cloudbaserc.json 中的安全规则"
+            );
             if project_file["collections"][name]["rules"] == *rules {
                 groups
                     .entry(reason)
@@ -251,7 +229,7 @@ impl Survey {
     pub(crate) fn without_rules(&self, project_file: &Value) -> Vec<WithoutRules> {
         let uses = self.uses.iter();
         let uses = uses.filter(|(name, _)| project_file["collections"][name]["rules"].is_null());
-        uses.filter_map(|(name, uses)| suggestions::suggest(uses, name, self.seeded.contains(name)))
+        uses.filter_map(|(name, uses)| rules::missing(uses, name, self.seeded.contains(name)))
             .collect()
     }
 }

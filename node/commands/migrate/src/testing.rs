@@ -5,7 +5,7 @@ use std::fs;
 use tempfile::TempDir;
 use yunbase_cli::failure::CliError;
 
-use crate::apply::plan_with;
+use crate::apply::{choose, plan_with};
 use crate::export::Export;
 use crate::install::Options;
 use crate::plan::plan;
@@ -52,7 +52,8 @@ impl Project {
             urls: urls.iter().map(|url| url.parse().unwrap()).collect(),
             env: env.map(str::to_owned),
         };
-        let (tree, report) = plan_with(ids, &mut Export::default(), |export| {
+        let chosen = |report: &Report| choose(ids, report);
+        let (tree, report) = plan_with(chosen, &mut Export::default(), |export| {
             plan(self.0.path(), &options, export, false, Vec::new())
         })?;
         tree.commit()?;

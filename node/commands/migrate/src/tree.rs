@@ -1,7 +1,8 @@
 //! The files of the project, and the changes to them.
 //!
 //! Changes stay in memory until [`Tree::commit`], so a refusal leaves the project untouched. Paths are relative and
-//! `/`-separated, and the top folder is the empty path. Symbolic links are never followed.
+//! `/`-separated, and the top folder is the empty path. Symbolic links are never followed. Functions outside the
+//! folder have paths that begin with `..`; they are read, and never written.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -37,6 +38,8 @@ pub(crate) struct Change {
 pub(crate) struct Tree {
     folder: PathBuf,
     files: BTreeSet<String>,
+    /// The files of the folders that were given to [`Self::include`].
+    outside: BTreeSet<String>,
     /// Symbolic links, special files, and names that are not UTF-8.
     pub(crate) skipped: BTreeSet<String>,
     /// In the order in which they are written.
@@ -81,10 +84,26 @@ impl Tree {
         Ok(Self {
             folder: folder.to_owned(),
             files,
+            outside: BTreeSet::new(),
             skipped,
             changes: Vec::new(),
             positions: BTreeMap::new(),
         })
+    }
+
+    /// Makes the files of a folder outside the tree readable. [`Self::files`] does not list them.
+    pub(crate) fn include(&mut self, folder: &str) -> Result<(), CliError> {
+        let path = self.folder.join(folder);
+        // `refusals` reports a missing folder.
+        if path.is_dir() {
+            let files = Self::open(&path)?.files.into_iter();
+            self.outside.extend(files.map(|file| child(folder, &file)));
+        }
+        Ok(())
+    }
+
+    pub(crate) fn outside_files(&self) -> impl Iterator<Item = &str> {
+        self.outside.iter().map(String::as_str)
     }
 
     /// The regular files that existed when the tree was opened, except those of the phone check.
@@ -97,7 +116,7 @@ impl Tree {
     }
 
     pub(crate) fn has(&self, path: &str) -> bool {
-        self.files.contains(path)
+        self.files.contains(path) || self.outside.contains(path)
     }
 
     pub(crate) fn folder(&self) -> &Path {
@@ -307,13 +326,18 @@ pub(crate) fn is_within(path: &str, folder: &str) -> bool {
     Path::new(path).starts_with(folder)
 }
 
-/// Resolves `relative` from `folder`; `None` if the result is outside the tree.
+pub(crate) fn is_outside(path: &str) -> bool {
+    is_within(path, "..")
+}
+
+/// Resolves `relative` from `folder`; `None` if that leaves the tree, or the folder above it in which `folder` lies.
 pub(crate) fn resolve(folder: &str, relative: &str) -> Option<String> {
-    let mut parts = Vec::new();
-    for part in folder.split('/').chain(relative.split(['/', '\\'])) {
+    let mut parts = Vec::from_iter(folder.split('/').take_while(|part| *part == ".."));
+    let inner = folder.split('/').skip(parts.len());
+    for part in inner.chain(relative.split(['/', '\\'])) {
         match part {
             "" | "." => {}
-            ".." => drop(parts.pop()?),
+            ".." => drop(parts.pop().filter(|last| *last != "..")?),
             _ => parts.push(part),
         }
     }

@@ -56,7 +56,6 @@ fn an_edit_replaces_its_member_and_keeps_every_other_byte() {
 
 #[test]
 fn an_id_is_refused_once_its_edit_is_not_offered() {
-    let owned = "db.collection('goods').add({ data: {} })";
     for (name, file, text) in [
         (
             "fakePay",
@@ -73,7 +72,6 @@ fn an_id_is_refused_once_its_edit_is_not_offered() {
             FILE,
             r#"{"collections": {"goods": {"rules": "ADMINONLY"}}}"#,
         ),
-        ("goods", "b.js", owned),
     ] {
         let project = shop();
         let report = project.migrate();
@@ -104,16 +102,11 @@ fn numbers_and_contradictions_are_refused() {
 fn a_first_run_can_apply_the_ids_of_a_dry_run() {
     let (stepwise, at_once) = (shop(), shop());
     let report = stepwise.migrate();
-    let mut chosen = ["fakePay", "reset", "goods"]
-        .map(|name| ids(&report, name))
-        .concat();
-    assert!(
-        report
-            .to_string()
-            .contains(&format!(" --apply {}\n", chosen.join(","))),
-        "{report}"
-    );
-    chosen.push(ids(&report, "files").remove(0));
+    let mut chosen = [ids(&report, "fakePay"), ids(&report, "reset")].concat();
+    let all = format!("All of them: {}\n", chosen.join(","));
+    assert!(report.to_string().contains(&all), "{report}");
+    chosen.push(ids(&report, "goods").remove(2));
+    chosen.push(ids(&report, "files").remove(1));
     for project in [&stepwise, &at_once] {
         let left = project.apply(&chosen).unwrap();
         assert_eq!(left.settings["files"], json!({ "rules": "PRIVATE" }));
@@ -126,16 +119,17 @@ fn a_first_run_can_apply_the_ids_of_a_dry_run() {
 }
 
 #[test]
-fn rules_that_would_keep_a_function_from_filling_its_collection_are_not_recommended() {
-    let seed = "exports.main = async () => { await db.createCollection('goods'); await db.collection('goods').add({ data: { a: 1 } }) }";
+fn the_ids_of_release_0_5_work_unless_they_are_for_a_custom_rule() {
     let project = shop();
-    project.write("cloudfunctions/reset/index.js", seed);
-    let report = project.migrate();
-    assert!(report.findings.iter().any(|it| it.kind == "seed"));
-    assert!(
-        report
-            .edits
-            .iter()
-            .all(|it| it.edit.name() != "goods" || !it.recommended)
-    );
+    let custom = json!({ "read": "doc.buyer == auth.openid", "write": false });
+    let custom = Edit::new(&["collections", "goods", "rules"], &custom).id();
+    let error = project.apply(&[custom]).unwrap_err();
+    assert_eq!(error.exit, Exit::Conflict);
+    assert!(error.message.contains("goods-2fd777 (\"ADMINWRITE\")"));
+    assert!(!error.message.contains("fakePay") && !project.has(FILE));
+
+    let printed = ["fakePay-225d27", "goods-2fd777"].map(str::to_owned);
+    let settings = project.apply(&printed).unwrap().settings;
+    assert_eq!(settings["policy"]["invoke.fakePay"], false);
+    assert_eq!(settings["collections"]["goods"]["rules"], "ADMINWRITE");
 }

@@ -10,8 +10,8 @@ use super::{FileId, Flow, Module, Node, Rule, Value};
 use crate::install::{CLIENT, SETUP, is_module};
 use crate::layout::Layout;
 use crate::script;
-use crate::survey::is_library;
-use crate::tree::{Tree, child, extension, parent, resolve};
+use crate::survey::{is_library, missing_package};
+use crate::tree::{Tree, child, extension, is_within, parent, resolve};
 use crate::web::{Web, package_of};
 
 /// What may follow the path of an import.
@@ -103,7 +103,13 @@ impl<'t> Resolver<'t> {
         let mut paths = Vec::new();
         if is_relative {
             paths.push(resolve(parent(from), specifier));
-        } else if !self.layout.is_function(from) {
+        } else if self.layout.is_function(from) {
+            // The worker searches the function's folder after the packages.
+            let mut folders = self.layout.functions.values();
+            let own = folders.find(|folder| is_within(from, folder));
+            let own = own.filter(|folder| missing_package(self.tree, folder, specifier).is_some());
+            paths.extend(own.map(|folder| resolve(folder, specifier)));
+        } else {
             let package = self
                 .web
                 .pages

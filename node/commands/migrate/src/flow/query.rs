@@ -1,10 +1,10 @@
 //! Answers questions about the calls of a solved project.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::ops::Range;
 
 use super::graph::{ANY, NOTHING};
-use super::{Call, CallId, FileId, Flow, Node, Object, Value};
+use super::{Call, CallId, FileId, Flow, Node, Value};
 
 /// The functions that a search from one call enters. Each costs a pass over all calls, and the nearest come first.
 const FUNCTIONS_MAX: usize = 16;
@@ -66,54 +66,6 @@ impl<'f> Values<'f> {
         })
     }
 
-    fn objects(&self) -> impl Iterator<Item = &'f Object> {
-        let flow = self.flow;
-        self.values.iter().filter_map(move |value| match value {
-            Value::Object(object) => Some(&flow.objects[*object]),
-            _ => None,
-        })
-    }
-
-    /// The members that the project gives to the plain objects among the values.
-    pub(crate) fn fields(&self) -> BTreeMap<&'f str, Self> {
-        let (flow, mut fields) = (self.flow, BTreeMap::new());
-        for object in self
-            .objects()
-            .filter(|it| !it.is_array && it.function.is_none())
-        {
-            for name in object.written.iter().filter(|name| **name != ANY) {
-                let field = fields.entry(flow.text(*name)).or_insert_with(|| Self {
-                    flow,
-                    values: Vec::new(),
-                });
-                field.include(object.members[name]);
-            }
-        }
-        fields
-    }
-
-    /// The elements of the arrays among the values.
-    pub(crate) fn items(&self) -> Self {
-        let mut items = Self {
-            flow: self.flow,
-            values: Vec::new(),
-        };
-        for array in self.objects().filter(|it| it.is_array) {
-            for name in &array.written {
-                items.include(array.members[name]);
-            }
-        }
-        items
-    }
-
-    fn include(&mut self, node: Node) {
-        for value in self.flow.values(node) {
-            if !self.values.contains(value) {
-                self.values.push(*value);
-            }
-        }
-    }
-
     pub(crate) fn strings(&self) -> Strings<'f> {
         let mut strings = Strings::default();
         for value in &self.values {
@@ -162,11 +114,6 @@ impl<'f> Site<'f> {
         self.call()
             .name
             .map_or(self.call().span.start, |(_, offset)| offset)
-    }
-
-    /// Whether both are links of one chain, such as `a.b().c()`.
-    pub(crate) fn is_chained_with(self, other: Self) -> bool {
-        self.file() == other.file() && self.call().span.start == other.call().span.start
     }
 
     /// Whether it may call code outside the project.
@@ -229,17 +176,6 @@ impl<'f> Site<'f> {
     pub(crate) fn arguments(self) -> impl Iterator<Item = Values<'f>> {
         let nodes = self.call().arguments.iter();
         nodes.map(move |node| self.values(*node))
-    }
-
-    /// The calls that stand in the arguments of this one.
-    pub(crate) fn nested(self) -> impl Iterator<Item = Self> {
-        // The calls within an expression are numbered just before its own.
-        let earlier = (0..self.id).rev().map(move |id| Self { id, ..self });
-        let named = earlier.filter(|site| site.call().name.is_some());
-        let inner = named.take_while(move |site| {
-            site.file() == self.file() && self.call().span.contains(&site.offset())
-        });
-        inner.filter(move |site| site.offset() > self.offset())
     }
 
     /// The calls on the result of this call of `collection()`, and on the queries that derive from it.

@@ -193,7 +193,7 @@ fn values_pass_through_modules() {
         ("cloudfunctions/f/index.js", "use(require('./names').f); use(require('names').f)"),
         ("cloudfunctions/f/names.js", "module.exports = { f: 'f' }"),
     ];
-    assert_eq!(found(&files), "a b c d e f ?");
+    assert_eq!(found(&files), "a b c d e f");
 }
 
 #[test]

@@ -46,9 +46,6 @@ enum Source {
     Value(Value),
     Scalar(Name),
     Call(CallId),
-    AnyOpenid,
-    /// The parameters with which a page was opened, or a part of them.
-    PageInput,
 }
 
 /// One possible value of an expression, with the calls under which it was made.
@@ -59,15 +56,6 @@ pub(crate) struct Term {
 }
 
 impl Term {
-    const ANY_OPENID: Self = Self {
-        source: Source::AnyOpenid,
-        scope: None,
-    };
-    const PAGE_INPUT: Self = Self {
-        source: Source::PageInput,
-        scope: None,
-    };
-
     fn of(value: Value, scope: Scope) -> Self {
         Self {
             source: Source::Value(value),
@@ -101,8 +89,6 @@ pub(crate) enum Shape<'f> {
     /// The result of a function of this name that the project does not define.
     Call(&'f str),
     Openid,
-    /// An id from a document, a tapped element or a page's parameters, which need not be the user's own openid.
-    AnyOpenid,
     Unknown,
 }
 
@@ -156,7 +142,6 @@ impl<'f> Tracer<'f> {
             Source::Value(Value::Object(id)) if flow.objects[id].is_array => Shape::Array,
             Source::Value(Value::Object(_)) => Shape::Object,
             Source::Value(Value::Openid) => Shape::Openid,
-            Source::AnyOpenid | Source::PageInput => Shape::AnyOpenid,
             Source::Value(_) => Shape::Unknown,
             Source::Scalar(text) => Shape::Scalar(flow.text(text)),
             Source::Call(id) => Shape::Call(flow.call_name(id)),
@@ -294,23 +279,14 @@ impl<'f> Tracer<'f> {
             Origin::New(call) => self.instances(node, call, scope),
             Origin::Result(call) => self.result(call, scope),
             Origin::Parameter(function, position) => {
-                let mut terms = self.parameter(node, function, position, scope);
-                if position == 0 && self.index.load_handlers.contains(&function) {
-                    terms.push(Term::PAGE_INPUT);
-                }
-                terms
+                self.parameter(node, function, position, scope)
             }
             Origin::This(function) => self.this(node, function, scope),
             Origin::Load(object, name) => {
                 let objects = self.evaluate(object, scope);
                 let mut terms = self.load(&objects, name);
-                let is_external = terms.contains(&Term::of(Value::Unknown, None));
-                match self.flow.text(name) {
-                    "_id" => terms.push(Term::ANY_OPENID),
-                    // As in `this.options`, `launch.query` and `router.params`.
-                    "options" | "query" | "params" if is_external => terms.push(Term::PAGE_INPUT),
-                    text if is_openid_name(text) => self.mark_openid(object, name, &mut terms),
-                    _ => {}
+                if is_openid_name(self.flow.text(name)) {
+                    terms.push(Term::of(Value::Openid, None));
                 }
                 terms
             }
@@ -325,22 +301,6 @@ impl<'f> Tracer<'f> {
             Origin::Keys => self.merged(node),
             Origin::Concat(left, right) => self.concat(left, right, scope),
         }
-    }
-
-    /// `terms` are the values of the member `name` of `object`, which is named like an openid.
-    fn mark_openid(&self, object: Node, name: Name, terms: &mut Vec<Term>) {
-        let (own, any) = (Term::of(Value::Openid, None), Term::ANY_OPENID);
-        let holder = match self.index.origins.get(&object) {
-            Some(Origin::Load(_, holder)) => self.flow.text(*holder),
-            _ => "",
-        };
-        let is_stored = self.flow.text(name) == "_openid" && !terms.contains(&own);
-        if holder == "globalData" {
-            terms.retain(|term| *term != any);
-        } else if holder == "dataset" || is_stored {
-            terms.push(any);
-        }
-        terms.push(own);
     }
 
     fn concat(&mut self, left: Node, right: Node, scope: Scope) -> Vec<Term> {
@@ -375,19 +335,6 @@ impl<'f> Tracer<'f> {
         }
     }
 
-    fn decodes_page_input(&mut self, id: CallId, scope: Scope) -> bool {
-        if !matches!(
-            self.flow.call_name(id),
-            "decodeURI" | "decodeURIComponent" | "parse"
-        ) {
-            return false;
-        }
-        let before = (self.needs_caller, self.has_merged);
-        let argument = self.argument(id, 0, scope);
-        (self.needs_caller, self.has_merged) = before;
-        argument.contains(&Term::PAGE_INPUT)
-    }
-
     fn result(&mut self, id: CallId, scope: Scope) -> Vec<Term> {
         let flow = self.flow;
         let call = &flow.calls[id];
@@ -395,9 +342,6 @@ impl<'f> Tracer<'f> {
         if call.is_external || (Site { flow, id }).is_on_query() {
             let source = Source::Call(id);
             terms.push(Term { source, scope });
-        }
-        if call.is_external && self.decodes_page_input(id, scope) {
-            terms.push(Term::PAGE_INPUT);
         }
         let callees = self.enter(id, scope);
         if terms.is_empty() && callees.is_empty() {

@@ -1,4 +1,4 @@
-//! Finds the folder into which a package builds its site.
+//! Finds the folder into which a package builds its site, and the path for which it builds it.
 
 use super::{INDEX, depends_on, manifest};
 use crate::text::QUOTES;
@@ -19,6 +19,34 @@ const BUILDERS: [(&str, &str, &str, &str); 12] = [
     ("html-webpack-plugin", "dist", "webpack.", "path"),
     ("webpack", "dist", "webpack.", "path"),
 ];
+
+/// How the name of a settings file begins, with the key for the path at which the site is served.
+const BASES: [(&str, &str); 4] = [
+    ("astro.config.", "base"),
+    ("next.config.", "basePath"),
+    ("vite.config.", "base"),
+    ("vue.config.", "publicPath"),
+];
+
+/// The path, without slashes at the ends, under which the pages of the package in `folder` load their files.
+pub(super) fn base_path(tree: &Tree, folder: &str) -> Option<String> {
+    let mut files = tree.files().filter(|path| parent(path) == folder);
+    let configured = files.find_map(|path| {
+        let is_for = |(start, _): &(&str, &str)| file_name(path).starts_with(*start);
+        let (_, key) = BASES.into_iter().find(is_for)?;
+        setting(&tree.read_lossy(path), key)
+    });
+    let base = configured.or_else(|| {
+        let manifest = manifest(tree, folder);
+        let page = manifest["homepage"].as_str();
+        let page = page.filter(|_| depends_on(&manifest, "react-scripts"))?;
+        Some(match page.split_once("//") {
+            Some((_, address)) => address[address.find('/')?..].to_owned(),
+            None => page.to_owned(),
+        })
+    })?;
+    resolve("", base.strip_prefix('/')?)
+}
 
 /// `None` if the package in `folder` builds no site.
 pub(super) fn output(tree: &Tree, folder: &str) -> Option<String> {
@@ -62,7 +90,10 @@ fn setting(text: &str, key: &str) -> Option<String> {
     let mut lines = text
         .lines()
         .filter(|line| !line.trim_start().starts_with("//"));
-    let (_, rest) = lines.find_map(|line| line.split_once(&format!("{key}:")))?;
+    let (_, rest) = lines.find_map(|line| {
+        let found = line.split_once(&format!("{key}:"));
+        found.filter(|(before, _)| !before.ends_with(char::is_alphanumeric))
+    })?;
     let first = rest.split([',', '}']).next()?;
     let value = if first.contains('(') {
         rest.split(')').next()?

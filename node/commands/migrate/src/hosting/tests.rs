@@ -53,6 +53,31 @@ fn the_folder_of_a_site_is_the_output_of_its_build() {
 }
 
 #[test]
+fn a_site_goes_to_the_path_for_which_it_is_built() {
+    let (vite, vue) = (
+        ("vite", "vite.config.js"),
+        ("@vue/cli-service", "vue.config.js"),
+    );
+    let whole = "`yunbase site deploy admin/dist --fallback index.html`";
+    for ((tool, file), settings, expected) in [
+        (vite, "{ base: '/admin/', a: 'b' }", "dist → DIR/admin)"),
+        (vite, "base: '/admin/'", "DIR --fallback admin/index.html`"),
+        (vue, "publicPath: '/admin'", "dist → DIR/admin)"),
+        (("react-scripts", "a.js"), "", "build → DIR/shop)"),
+        (vite, "base: './'", whole),
+        (vite, "base: '/'", whole),
+        (vite, "base: 'https://cdn.example.com/a/'", whole),
+        (vite, "cloudbase: '/src/cloudbase'", whole),
+    ] {
+        let manifest = json!({ "homepage": "https://example.com/shop", "dependencies": { tool: "1", "vue-router": "4" } });
+        let project = Project(folder(&[("admin/package.json", &manifest.to_string())]));
+        project.write(&format!("admin/{file}"), settings);
+        let report = project.migrate().to_string();
+        assert!(report.contains(expected), "{settings}: {report}");
+    }
+}
+
+#[test]
 fn a_computed_folder_is_no_second_site() {
     let report = Project(folder(&[
         ("cloudbaserc.json", r#"{"hosting": {"outputPath": "dist"}}"#),

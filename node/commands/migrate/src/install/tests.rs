@@ -172,6 +172,28 @@ fn an_independent_subpackage_has_its_own_client() {
 }
 
 #[test]
+fn a_skill_installs_the_client_and_counts_as_a_page() {
+    for root in ["skills", "skills/todo"] {
+        let manifest = format!(
+            r#"{{"pages": ["a"], "subPackages": [{{"root": "{root}", "independent": true, "pages": []}}],
+            "agent": {{"skills": [{{"name": "todo", "path": "skills/todo"}}]}}}}"#
+        );
+        let code = "wx.cloud.init({ env: 'old' }); wx.cloud.database().collection('todos').get()";
+        let project = Project::with(&[("app.json", &manifest), ("skills/todo/index.js", code)]);
+        let report = project.migrate();
+        let client = if root == "skills" { "../" } else { "./" };
+        let entry = project.read("skills/todo/index.js");
+        assert!(
+            entry.starts_with(&STATEMENT.replace("./", client)),
+            "{entry}"
+        );
+        assert!(project.has(&format!("{root}/wx-cloud.js")));
+        assert_eq!(report.without_rules[0].collection, "todos");
+        assert_eq!(places(&report), [""; 0]);
+    }
+}
+
+#[test]
 fn taro_and_uni_app_get_the_client_in_their_sources() {
     let taro = Project(folder(&[
         (

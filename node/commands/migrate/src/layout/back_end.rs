@@ -8,7 +8,7 @@ use yunbase_cli::failure::CliError;
 use yunbase_project::deploy::outline::{Outline, UNREAD_FILES, USUAL_ROOTS};
 
 use super::{CLOUDBASERC, Kind, Layout};
-use crate::tree::{Tree, child, file_name, is_within, parent, resolve};
+use crate::tree::{Tree, child, file_name, is_outside, is_within, parent, resolve};
 use crate::{phone_check, project_file};
 
 /// Folders with these names hold copies of the sources.
@@ -110,11 +110,14 @@ impl Layout {
             .roots
             .iter()
             .filter_map(|root| self.path_of(root));
-        let mut roots: Vec<String> = named.filter(|root| *root != self.project).collect();
+        let named = named.filter(|root| *root != self.project && !is_outside(root));
+        let mut roots = Vec::from_iter(named);
         self.new_function_root = match roots.first() {
             Some(root) if roots.len() == 1 || tree.folder().join(root).is_dir() => root.clone(),
             Some(_) => roots[1].clone(),
-            None if self.functions.is_empty() => child(&self.project, USUAL_ROOTS[0]),
+            None if self.functions.values().all(|it| is_outside(it)) => {
+                child(&self.project, USUAL_ROOTS[0])
+            }
             None => self.project.clone(),
         };
         for project in self.other_projects.iter().chain([&self.project]) {
@@ -130,10 +133,14 @@ impl Layout {
         Ok(())
     }
 
-    /// The path in the tree of a path of the outline; `None` if it is outside.
+    /// The path in the tree of a path of the outline; `None` for a folder above the tree.
     pub(crate) fn path_of(&self, path: &Path) -> Option<String> {
         let depth = self.project.split_terminator('/').count();
-        let top = self.outline.folder.ancestors().nth(depth)?;
-        resolve("", path.strip_prefix(top).ok()?.to_str()?)
+        let above = self.outline.folder.ancestors().skip(depth);
+        let (levels, rest) = (0..)
+            .zip(above)
+            .find_map(|(levels, folder)| Some((levels, path.strip_prefix(folder).ok()?)))?;
+        let rest = rest.to_str().filter(|it| levels == 0 || !it.is_empty())?;
+        resolve(&"../".repeat(levels), rest)
     }
 }

@@ -3,7 +3,10 @@
 use serde_json::json;
 
 use super::*;
-use crate::testing::{Project, folder, places};
+use crate::export::Export;
+use crate::install::Options;
+use crate::plan::plan;
+use crate::testing::{Project, URL, folder, places};
 
 const MAIN: &str = "exports.main = () => 1";
 
@@ -221,4 +224,46 @@ fn any_other_mini_program_is_the_first_task_and_keeps_its_access() {
         project.write("staff/yunbase.json", "{}");
         assert!(project.migrate().findings.is_empty());
     }
+}
+
+#[test]
+fn functions_beside_the_folder_are_read_and_none_is_closed_or_edited() {
+    let order = "require('./store'); cloud.cloudPay.unifiedOrder({ functionName: 'ship' })";
+    let top = folder(&[
+        (
+            "a/project.config.json",
+            r#"{"cloudfunctionRoot": "../fns/"}"#,
+        ),
+        ("a/app.json", "{}"),
+        (
+            "a/app.js",
+            "wx.cloud.init({ env: 'old' }); wx.cloud.callFunction({ name: 'order' })",
+        ),
+        ("fns/order/index.js", order),
+        ("fns/order/names.js", "exports.orders = 'orders'"),
+        (
+            "fns/order/store.js",
+            "db.collection(require('./names').orders)",
+        ),
+        (
+            "fns/order/package.json",
+            r#"{"scripts": {"a": "tcb fn deploy order"}}"#,
+        ),
+        ("fns/ship/index.js", MAIN),
+    ]);
+    let options = Options {
+        deploy_on_upload: false,
+        phone_check: false,
+        urls: vec![URL.parse().unwrap()],
+        env: None,
+    };
+    let app = top.path().join("a");
+    let (_, report) = plan(&app, &options, &Export::default(), false, Vec::new()).unwrap();
+    assert_eq!(places(&report), ["../fns/ship:0 callers"]);
+    assert_eq!(report.settings["collections"], json!({ "orders": {} }));
+    assert!(
+        report.settings["functions"].is_null()
+            && report.settings["policy"]["invoke.ship"].is_null()
+    );
+    assert!(report.changes.iter().all(|it| !it.file.starts_with("..")));
 }

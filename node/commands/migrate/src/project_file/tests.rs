@@ -117,7 +117,9 @@ fn a_later_run_only_offers_what_could_refuse_a_request() {
         project.migrate();
         project.write(NAME, file);
         let edits = project.migrate().edits;
-        assert_eq!(project.read(NAME), file);
+        let mut declared: Value = serde_json::from_str(file).unwrap();
+        declared["collections"] = json!({ "sales": {} });
+        assert_eq!(project.migrate().settings, declared);
         let mut members = Vec::from_iter(edits.iter().map(|it| it.edit.path.join(" ")));
         members.sort();
         let expected = [

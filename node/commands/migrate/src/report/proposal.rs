@@ -5,16 +5,16 @@ use serde_json::Value;
 use yunbase_base::policy::INVOKE_PREFIX;
 use yunbase_cli::language::Text;
 
+use crate::presets::CLOSED;
 use crate::project_file;
-use crate::survey::CLOSED;
 
 const UNCALLED: Text = Text::fixed(
-    "users can call these functions, but no page seems to; close them unless the app needs them. Other functions still reach them",
-    "用户可以调用这些云函数，但似乎没有页面调用它们；除非小程序需要，否则请将其关闭。其他云函数仍可调用",
+    "users can call these functions, and no call was found in this folder's pages. Close those that no app needs; other functions still reach them",
+    "用户可以调用这些云函数，但在本目录的页面中没有找到对它们的调用。请关闭所有应用都不需要的云函数；其他云函数仍可调用",
 );
 const UNUSED: Text = Text::fixed(
-    "users can add documents to these collections, but no page seems to use them; close them unless the app needs them",
-    "用户可以向这些集合添加文档，但似乎没有页面使用它们；除非小程序需要，否则请将其关闭",
+    "users can add documents to these collections, and no use was found in this folder's pages. Close those that no app uses directly, above all if a function trusts their content, as in a list of administrators",
+    "用户可以向这些集合添加文档，但在本目录的页面中没有找到对它们的使用。请关闭所有应用都不直接使用的集合，尤其是云函数信任其内容的集合，例如管理员名单",
 );
 
 /// A value for one member of the project file.
@@ -75,11 +75,11 @@ impl Serialize for Edit {
 pub(crate) struct Offer {
     #[serde(flatten)]
     pub(crate) edit: Edit,
-    /// False if the owner must decide something first.
+    /// Always false, because each edit can refuse a request or open access. Scripts read it.
     pub(crate) recommended: bool,
 }
 
-/// The advice to close something that seems to be unused.
+/// The offer to close something that seems to be unused.
 #[derive(Debug)]
 pub(crate) struct Proposal {
     pub(crate) edit: Edit,

@@ -6,6 +6,7 @@ use yunbase_cli::language::{Language, Text};
 
 use super::text::{LISTED_MAX, listed};
 use super::{Edit, Finding, Report, Task, WithoutRules};
+use crate::presets::Subject;
 
 const UNUSED: Text = Text::fixed(
     "no page of app.json reaches these files; `-o json` lists their findings",
@@ -30,6 +31,7 @@ pub(super) enum Rank {
     PaymentSetup,
     Setup,
     Publish,
+    Doctor,
 }
 
 impl Rank {
@@ -46,7 +48,7 @@ impl Rank {
             Self::Environment | Self::Edit => Text::fixed("Code and settings", "代码和配置"),
             Self::Copy => Text::fixed("Not copied from the old environment", "未从旧环境复制"),
             Self::Check => Text::fixed("Check if you use it", "如有使用请检查"),
-            Self::PaymentSetup | Self::Setup | Self::Publish => Text::fixed(
+            Self::PaymentSetup | Self::Setup | Self::Publish | Self::Doctor => Text::fixed(
                 "Set up and deploy (listed on every run; skip what you have done)",
                 "配置和部署（每次运行都会列出，已完成的请跳过）",
             ),
@@ -58,11 +60,12 @@ impl Rank {
             || matches!(finding.kind, "access" | "merchant" | "payment" | "shipping");
         let is_access = matches!(
             finding.kind,
-            "collection" | "files" | "invoke" | "key" | "query" | "rules" | "sign-in"
+            "collection" | "invoke" | "key" | "query" | "rules" | "sign-in"
         );
         match finding.task {
             _ if finding.kind == "app" => Self::OtherApp,
             _ if finding.kind == "callers" => Self::Callers,
+            _ if finding.kind == "files" => Self::Rules,
             Task::Copy if !is_money && !is_access => Self::Copy,
             Task::Configure if finding.kind != "key" => Self::Setup,
             Task::Check if is_money || is_access => Self::AccessCheck,
@@ -122,6 +125,7 @@ impl List {
             let rank = match step.topic {
                 // The proposals say the same.
                 "access" => continue,
+                "doctor" => Rank::Doctor,
                 "environment" => Rank::Environment,
                 "payment" | "refunds" | "shipping" => Rank::PaymentSetup,
                 "apps" | "npm" | "build" | "deploy" | "phoneCheck" | "site" | "web" => {
@@ -143,32 +147,37 @@ impl List {
             let detail = self.detail(Some(proposal.edit.name()), &places, [&proposal.edit]);
             self.add(rank, proposal.reason.get(self.language), vec![detail]);
         }
+        for item in &mut self.items {
+            let section = match item.rank {
+                Rank::OpenFunction => "policy",
+                Rank::OpenCollection => "collections",
+                _ => continue,
+            };
+            let edits = report.proposals.iter().map(|it| &it.edit);
+            let ids = Vec::from_iter(edits.filter(|it| it.path[0] == section).map(Edit::id));
+            if ids.len() > 1 {
+                let all = self.language.pick("All of them: ", "以上全部：");
+                item.details.push(format!("{all}{}", ids.join(",")));
+            }
+        }
     }
 
     fn add_rules(&mut self, collections: &[WithoutRules]) {
-        let language = self.language;
-        for collection in collections {
-            let places = self.places([(&*collection.file, Some(collection.line))], 1);
-            let mut details =
-                vec![self.detail(Some(&collection.collection), &places, &collection.edits())];
-            let mut reasons: BTreeMap<&Text, Vec<_>> = BTreeMap::new();
-            for query in &collection.refused {
-                reasons
-                    .entry(&query.reason)
-                    .or_default()
-                    .push((&*query.file, Some(query.line)));
-            }
-            for (reason, queries) in reasons {
-                let (places, colon) = (self.places(queries, usize::MAX), language.pick(": ", "："));
-                details.push(format!("  {places}{colon}{}", reason.get(language)));
-            }
-            let start = language.pick(
-                "Set the rules of these collections. ",
-                "请为这些集合设置安全规则。",
-            );
-            let message = format!("{start}{}", self.sentence(collection.reason.get(language)));
-            self.add(Rank::Rules, &message, details);
+        for it in collections {
+            let subject = Subject::Collection(&it.collection);
+            let places = self.places([(&*it.file, Some(it.line))], 1);
+            let detail = self.detail(Some(&it.collection), &places, &subject.edits());
+            self.add_choice(subject, it.reason.get(self.language), detail);
         }
+    }
+
+    /// Like [`Self::add`], for a task that begins with the meaning of the presets.
+    fn add_choice(&mut self, subject: Subject<'_>, message: &str, detail: String) {
+        let sentence = self.sentence(message);
+        if self.items.iter().all(|item| item.sentence != sentence) {
+            self.add(Rank::Rules, message, subject.legend(self.language).concat());
+        }
+        self.add(Rank::Rules, message, vec![detail]);
     }
 
     /// Every name has a line, since each needs an edit of its own.
@@ -197,7 +206,10 @@ impl List {
             };
             let places = self.places(group.iter().map(|it| it.place(language)), most);
             let detail = self.detail(name.as_deref(), &places, &group[0].edits);
-            self.add(rank, group[0].advice(language), vec![detail]);
+            match kind {
+                "files" => self.add_choice(Subject::Files, group[0].advice(language), detail),
+                _ => self.add(rank, group[0].advice(language), vec![detail]),
+            }
         }
         if !unused.is_empty() {
             let files = listed(&Vec::from_iter(unused), LISTED_MAX, language);
@@ -248,13 +260,9 @@ impl List {
                 self.language.pick("or", "或")
             };
             line += &format!(" {joint} {} [{}]", edit.json, edit.id());
-            line += match edit.json.trim_matches('"') {
-                "true" => self.language.pick(" (open to anybody)", "（对任何人开放）"),
-                "READONLY" | "ADMINWRITE" => self
-                    .language
-                    .pick(" (every user reads all)", "（所有用户可读全部内容）"),
-                _ => "",
-            };
+            if edit.json.trim_matches('"') == "true" && edit.path[0] == "policy" {
+                line += self.language.pick(" (open to anybody)", "（对任何人开放）");
+            }
         }
         line
     }

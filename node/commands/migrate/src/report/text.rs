@@ -106,24 +106,7 @@ impl Printer<'_> {
 
     fn apply_section(&self) -> Section {
         let Report { edits, command, .. } = self.report;
-        let ids: Vec<String> = edits
-            .iter()
-            .filter(|it| it.recommended)
-            .map(|it| it.edit.id())
-            .collect();
-        let mut lines = Vec::new();
-        if !ids.is_empty() {
-            lines.push(format!("{command} --apply {}", ids.join(",")));
-            if ids.len() < edits.len() {
-                let rest = text!(
-                    "The other ids need your decision; read their tasks before you add them.",
-                    "其余 ID 需要你自行判断；请先阅读对应的任务，再把它们加入命令。"
-                );
-                lines.push(rest.get(self.language).to_owned());
-            }
-        } else if !edits.is_empty() {
-            lines.push(format!("{command} --apply ID,ID"));
-        }
+        let lines = Vec::from_iter((!edits.is_empty()).then(|| format!("{command} --apply ID,ID")));
         let heading = text!(
             "To write the values after → to yunbase.json, run this with the [ids] that you choose",
             "要把 → 后面的值写入 yunbase.json，请带上你选择的 [ID] 运行"
@@ -158,10 +141,12 @@ impl Printer<'_> {
             with("true", usize::MAX)
                 .map(|names| text!("Anybody can call: {names}", "任何人都可以调用：{names}")),
         );
-        lines.extend(
-            with("false", 2 * LISTED_MAX)
-                .map(|names| text!("Closed to users: {names}", "禁止用户调用：{names}")),
-        );
+        lines.extend(with("false", 2 * LISTED_MAX).map(|names| {
+            text!(
+                "Users cannot call directly: {names}",
+                "用户不能直接调用：{names}"
+            )
+        }));
         for (name, list) in
             members("functions").filter_map(|(name, it)| Some((name, it.get("callers")?)))
         {

@@ -5,12 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use yunbase_cli::text;
 
 use super::declared::Settings;
-use super::is_library;
-use super::sources::{Side, Sources, is_excluded};
+use super::sources::{Side, Sources};
 use crate::flow::{Site, Strings};
 use crate::report::{Finding, Task};
 use crate::tree::{Tree, child, extension, is_within};
-use crate::{phone_check, script};
 
 /// The vendor provides these, and their uses have findings of their own.
 pub(super) const VENDOR_FUNCTIONS: [&str; 2] = ["cloudbase_module", "lowcode-datasource"];
@@ -23,8 +21,6 @@ pub(super) struct Called<'s> {
     pub(super) known: BTreeSet<&'s str>,
     /// Also the strings that a computed name may be.
     pub(super) possible: BTreeSet<&'s str>,
-    /// Whether the project shows no way to call a function outside `known`.
-    pub(super) is_complete: bool,
 }
 
 pub(super) fn find<'s>(
@@ -33,8 +29,7 @@ pub(super) fn find<'s>(
     settings: &BTreeMap<String, Settings>,
     findings: &mut Vec<Finding>,
 ) -> Called<'s> {
-    let mut called = called_by_app(sources, findings);
-    called.is_complete = called.is_complete && !may_have_other_callers(tree, sources);
+    let called = called_by_app(sources, findings);
     for (function, folder) in &sources.layout.functions {
         if !called.possible.contains(&**function)
             && !settings.get(function).is_some_and(|it| it.has_handler)
@@ -51,40 +46,13 @@ pub(super) fn find<'s>(
     called
 }
 
-/// Whether code that the survey does not follow, such as a library or another app, may call functions.
-fn may_have_other_callers(tree: &Tree, sources: &Sources<'_>) -> bool {
-    let layout = sources.layout;
-    let followed: BTreeSet<&str> = sources.files().map(|it| sources.flow.path(it)).collect();
-    let mut others = tree.files().filter(|path| {
-        script::has_code(path)
-            && !is_excluded(path)
-            && !path.contains(phone_check::NAME)
-            && (is_library(path) || !followed.contains(path))
-    });
-    let has_packages = [layout.root(), &layout.project].iter().any(|folder| {
-        tree.read(&child(folder, "package.json"))
-            .is_ok_and(|text| text.contains("\"dependencies\""))
-    });
-    layout.kind.is_bundled()
-        || (has_packages && !tree.files().any(is_library))
-        || layout.functions.contains_key(SHARING_FUNCTION)
-        || tree.skipped.iter().any(|path| layout.is_application(path))
-        || sources
-            .files()
-            .any(|file| sources.side(file) == Side::App && sources.flow.imports(file).1)
-        || others.any(|path| {
-            tree.read(path)
-                .ok()
-                .is_none_or(|text| text.contains("callFunction"))
-        })
-}
-
 /// Whether `folder` has a module with exports, and no script that could make `main` one of them.
 fn is_shared_code(tree: &Tree, folder: &str) -> bool {
     let entry = tree.read(&child(folder, "index.js")).unwrap_or_default();
     let is_script = |path: &&str| ["js", "cjs", "mjs"].contains(&extension(path));
     let mut scripts = tree
         .files()
+        .chain(tree.outside_files())
         .filter(|path| is_within(path, folder))
         .filter(is_script);
     entry.contains("export")
@@ -137,7 +105,6 @@ fn called_by_app<'s>(sources: &'s Sources<'_>, findings: &mut Vec<Finding>) -> C
     Called {
         known: called,
         possible,
-        is_complete: has_calls && is_complete,
     }
 }
 

@@ -6,11 +6,24 @@ use serde_json::Value;
 use yunbase_cli::text;
 
 use super::mentions::NAME_BYTES_MAX;
+use super::requests::Request;
 use super::sources::{Side, Sources};
-use super::{CLOSED, Survey, requests};
+use super::{Survey, requests};
 use crate::flow::{Site, Strings, Values};
-use crate::layout::Kind;
+use crate::presets::CLOSED;
 use crate::report::{Finding, Proposal, Step};
+
+/// How the project uses one collection.
+#[derive(Debug, Default)]
+pub(super) struct Uses {
+    /// The first use in a page of the Mini Program.
+    pub(super) place: Option<(String, usize)>,
+    /// The first use in a web app.
+    pub(super) web_place: Option<(String, usize)>,
+    /// The first use anywhere.
+    first_place: Option<(String, usize)>,
+    pub(super) requests: Vec<Request>,
+}
 
 /// The vendor's rule for collection names.
 pub(super) fn is_collection(name: &str) -> bool {
@@ -42,13 +55,7 @@ pub(super) fn named_at(
     names.map(str::to_owned).collect()
 }
 
-/// Returns whether every collection that pages use is known.
-pub(super) fn find(
-    sources: &Sources<'_>,
-    survey: &mut Survey,
-    findings: &mut Vec<Finding>,
-) -> bool {
-    let mut is_complete = sources.unread.is_empty();
+pub(super) fn find(sources: &Sources<'_>, survey: &mut Survey, findings: &mut Vec<Finding>) {
     for site in sources
         .calls("collection")
         .filter(|site| site.has_arguments())
@@ -60,7 +67,6 @@ pub(super) fn find(
                 "集合名在运行时才确定；请添加它可能指向的集合，页面用到的集合还需设置安全规则"
             );
             findings.push(sources.finding(site, "collection", message));
-            is_complete &= !sources.is_in_page(site);
         }
         for name in named_at(sources, site, names) {
             note(sources, survey, site, &name);
@@ -79,13 +85,10 @@ pub(super) fn find(
         }
     }
     creations(sources, survey, findings);
-    is_complete
 }
 
-/// Closes the new collections that no page can use, and names the others that no page seems to use.
-pub(super) fn close(
-    sources: &Sources<'_>,
-    knows_pages: bool,
+/// Offers to close the collections that no page seems to use.
+pub(super) fn offer_closing(
     web_names: &BTreeSet<String>,
     project_file: &Value,
     survey: &mut Survey,
@@ -93,18 +96,11 @@ pub(super) fn close(
     let mut lines = Vec::new();
     for name in survey.collections.difference(&survey.seeded) {
         let (uses, own) = (survey.uses.get(name), &project_file["collections"][name]);
-        // Without rules, any user of the Mini Program could add to a collection of its admin.
-        let is_for_admin =
-            sources.layout.kind != Kind::Web && uses.is_some_and(|uses| uses.web_place.is_some());
-        if uses.is_some_and(|uses| uses.place.is_some())
-            || (web_names.contains(name) && !is_for_admin)
-            || survey.declared_rules.contains_key(name)
+        if uses.is_none_or(|uses| uses.place.is_none() && uses.web_place.is_none())
+            && !web_names.contains(name)
+            && !survey.declared_rules.contains_key(name)
+            && own["rules"].is_null()
         {
-            continue;
-        }
-        if knows_pages && own.is_null() && !sources.mentions.app_strings.contains(name) {
-            survey.closed.insert(name.clone());
-        } else if own["rules"].is_null() {
             let place = uses.and_then(|uses| uses.first_place.clone());
             survey
                 .proposals

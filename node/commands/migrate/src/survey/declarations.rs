@@ -1,6 +1,7 @@
 //! Chooses what functions declare: the `callers` of those that act on WeChat's events, and `OPENID_OPTIONAL`.
 //!
-//! A declaration that lets more of a user's data through is only offered. A list that the project has is never shortened.
+//! Only the list of a callback or push handler that no page calls is written; the others are offered.
+//! A list that the project has is never shortened.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,6 +15,7 @@ use super::invoke_rules::Code;
 use super::sources::Sources;
 use crate::flow::is_openid_name;
 use crate::report::{Finding, Task};
+use crate::tree::is_outside;
 
 const OPENID_OPTIONAL: &str = "OPENID_OPTIONAL";
 
@@ -22,8 +24,8 @@ pub(super) const LISTED: Text = Text::fixed(
     "这些云函数处理支付通知或推送消息，而用户可以伪造这类事件。只有列出的调用方、私密密钥和触发器可以调用它们",
 );
 const FOR_USERS: Text = Text::fixed(
-    "at `compatibility` 0.6, NO ORDER CAN BE PLACED, and no refund or push route can name these functions, until you apply their `callers`. Users reach them too, so first check that each acts on a notice only if its result is `SUCCESS`, never on an order number alone. A listed function must not pass a user's data on as the event",
-    "`compatibility` 为 0.6 时，在应用这些云函数的 `callers` 之前【无法下单】，退款和消息推送也不能指向它们。用户也能调用到它们，因此请先确认它们只在结果为 `SUCCESS` 时处理通知，而不是仅凭订单号。列出的云函数不得把用户的数据当作事件转发",
+    "at `compatibility` 0.6, NO ORDER CAN BE PLACED, and no refund or push route can name these functions, until you apply their `callers`. Users reach them too, so first check that each acts on a notice only if its result is `SUCCESS`, and on a user's order number only after asking `queryOrder`. A listed function must not pass a user's data on as the event",
+    "`compatibility` 为 0.6 时，在应用这些云函数的 `callers` 之前【无法下单】，退款和消息推送也不能指向它们。用户也能调用到它们，因此请先确认它们只在结果为 `SUCCESS` 时处理通知，对用户传来的订单号则先用 `queryOrder` 核实。列出的云函数不得把用户的数据当作事件转发",
 );
 const WIDER: Text = Text::fixed(
     "these functions act on WeChat's events, and users or functions that users can reach call them too. A list of `callers` refuses those calls unless it has these entries. Before you apply it, check that no listed function passes a user's data on as the event, and that a function with `@users` grants nothing for an order number alone",
@@ -32,6 +34,10 @@ const WIDER: Text = Text::fixed(
 const MISSING: Text = Text::fixed(
     "these functions act on payment notices or pushed messages; apply their `callers`, which keep users from forging those events. With `\"compatibility\": \"0.6\"` in `policy`, orders, refunds and push routes require them",
     "这些云函数处理支付通知或推送消息；请应用它们的 `callers`，以防用户伪造这类事件。`policy` 中设置 `\"compatibility\": \"0.6\"` 后，下单、退款和消息推送都要求有该列表",
+);
+const HELPER: Text = Text::fixed(
+    "a payment callback or push handler calls these functions, and users can too, with data that they make up; apply their `callers` unless an app needs to call them",
+    "支付回调或消息推送处理函数会调用这些云函数，而用户也能用伪造的数据调用它们；除非有应用需要调用，否则请应用它们的 `callers`",
 );
 const RELAY: Text = Text::fixed(
     "the first function also calls functions by a computed name, so it is not offered for the `callers` of the second; if users need this call, move it to a function of its own",
@@ -91,12 +97,12 @@ pub(super) fn list_callers(
     // Invoke rules do not apply to nested calls, so only a list puts a function out of reach.
     let is_reachable = |name: &str| {
         let is_open =
-            own_list(sources, name).map_or(!roles[name].is_guarded, |list| list.admits(USERS));
+            own_list(sources, name).map_or(!roles[name].is_receiver, |list| list.admits(USERS));
         is_open || roles[name].has_users
     };
     for (&name, role) in roles.iter().filter(|(_, role)| role.is_guarded) {
-        let finding =
-            |kind, message| Finding::new(&sources.layout.functions[name], None, kind, message);
+        let folder = &sources.layout.functions[name];
+        let finding = |kind, message| Finding::new(folder, None, kind, message);
         let own = own_list(sources, name);
         let lacks = |entry: &str| own.is_none_or(|list| !list.admits(entry));
         let mut list = BTreeSet::from_iter(own.into_iter().flat_map(Callers::entries));
@@ -120,14 +126,20 @@ pub(super) fn list_callers(
                 list.insert(caller);
             }
         }
-        let is_written = own.is_none() && !role.has_users && sources.layout.saved.is_first_run();
+        // A function outside the folder may have pages outside it too.
+        let is_written = own.is_none()
+            && role.is_receiver
+            && !role.has_users
+            && !is_outside(folder)
+            && sources.layout.saved.is_first_run();
         if is_written {
             survey.lists.insert(name.to_owned(), json!(list));
         }
         let is_declared = is_written || (own.is_some() && !list.iter().any(|entry| lacks(entry)));
         let message = match for_users.is_empty() {
             true if is_declared => continue,
-            true => MISSING,
+            true if role.is_receiver => MISSING,
+            true => HELPER,
             false if role.is_receiver && !is_written && lacks(WECHAT) => FOR_USERS,
             false => WIDER,
         };

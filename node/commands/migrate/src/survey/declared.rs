@@ -12,9 +12,8 @@ use yunbase_project::deploy::outline::Function;
 use crate::cloudbaserc;
 pub(super) use crate::layout::CLOUDBASERC;
 use crate::layout::Layout;
+use crate::presets::MODES;
 use crate::tree::Tree;
-
-const MODES: [&str; 4] = ["READONLY", "PRIVATE", "ADMINWRITE", "ADMINONLY"];
 
 /// The settings of one function.
 #[derive(Debug, Default, Clone, Copy)]

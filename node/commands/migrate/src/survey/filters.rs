@@ -1,8 +1,7 @@
-//! Turns the arguments of a request into the filters that the client would send, and lists the fields that it writes.
+//! Turns the arguments of a request into the filters that the client would send.
 //!
 //! A value that is known only at run time becomes the caller's openid. A rule that compares a field with the caller
-//! therefore refuses such a filter only if it would do so for every value. The exception is an id that the page took
-//! from a document, a tapped element or its parameters.
+//! therefore refuses such a filter only if it would do so for every value.
 
 use bson::{Bson, Document, doc};
 
@@ -16,8 +15,6 @@ const OTHER: &str = "another value";
 const DEPTH_MAX: usize = 8;
 const OBJECTS_MAX: usize = 256;
 const VARIANTS_MAX: usize = 64;
-/// The levels of written objects whose fields are listed.
-const DATA_LEVELS_MAX: usize = 2;
 
 /// The commands that rules understand, and those from which no rule follows.
 const COMMANDS: [&str; 12] = [
@@ -47,18 +44,15 @@ const OTHER_COMMANDS: [&str; 10] = [
     "size",
 ];
 
-/// A field that a request compares or writes.
-#[derive(Debug, Default)]
+/// A field that a request compares.
+#[derive(Debug)]
 pub(super) struct Field {
     pub(super) path: String,
     /// Whether the value, or an element of it, is an openid.
     pub(super) has_openid: bool,
-    /// Whether it is compared with an id that need not be the user's own openid.
-    pub(super) is_any_user: bool,
     pub(super) is_literal: bool,
     /// Whether the value comes from outside the code, such as from the event.
     pub(super) is_unknown: bool,
-    pub(super) is_list: bool,
 }
 
 /// The filters that an expression can be, one for each branch of the code.
@@ -68,14 +62,8 @@ pub(super) struct Reader<'t, 'f> {
     tracer: &'t mut Tracer<'f>,
     objects: usize,
     pub(super) content: Content,
-    /// Whether the filter or the data is one of several objects.
+    /// Whether the filter is one of several objects.
     pub(super) has_alternatives: bool,
-}
-
-/// Whether the filter has neither an id nor a value that is known only at run time.
-pub(super) fn is_fixed_list(filter: &Document) -> bool {
-    let text = filter.to_string();
-    !filter.contains_key("_id") && !text.contains(CALLER) && !text.contains(OTHER)
 }
 
 fn join(path: &str, name: &str) -> String {
@@ -103,7 +91,7 @@ impl<'t, 'f> Reader<'t, 'f> {
         let variants = match self.tracer.shape(step) {
             Shape::Call("doc") => {
                 let id = self.tracer.first_value(step);
-                vec![doc! { "_id": self.value("_id", &id, false) }]
+                vec![doc! { "_id": self.value("_id", &id) }]
             }
             shape => {
                 let mut filter = self.tracer.first_argument(step);
@@ -158,13 +146,13 @@ impl<'t, 'f> Reader<'t, 'f> {
         if variants.is_empty() || !values.is_empty() {
             variants.push(match path {
                 "" => Document::new(),
-                _ => doc! { path: self.value(path, &values, false) },
+                _ => doc! { path: self.value(path, &values) },
             });
         }
         variants
     }
 
-    fn value(&mut self, path: &str, terms: &[Term], is_list: bool) -> Bson {
+    fn value(&mut self, path: &str, terms: &[Term]) -> Bson {
         let only = terms.first().filter(|_| terms.len() == 1);
         let literal = match only.map(|term| self.tracer.shape(*term)) {
             Some(Shape::Text("" | CALLER)) => None,
@@ -175,20 +163,15 @@ impl<'t, 'f> Reader<'t, 'f> {
             ),
             _ => None,
         };
-        let is_any_user = terms
-            .iter()
-            .any(|term| self.tracer.shape(*term) == Shape::AnyOpenid);
         self.content.compared.push(Field {
-            is_any_user,
             path: path.to_owned(),
             has_openid: self.has_openid(path, terms),
             is_literal: literal.is_some(),
             is_unknown: terms
                 .iter()
                 .any(|term| self.tracer.shape(*term) == Shape::Unknown),
-            is_list,
         });
-        literal.unwrap_or_else(|| Bson::from(if is_any_user { OTHER } else { CALLER }))
+        literal.unwrap_or_else(|| CALLER.into())
     }
 
     fn object(&mut self, path: &str, term: Term, depth: usize) -> Variants {
@@ -248,15 +231,13 @@ impl<'t, 'f> Reader<'t, 'f> {
                     _ => self.combine("$or", &Vec::from_iter(clauses.into_iter().map(|it| it.0))),
                 };
             }
-            "eq" | "ne" | "neq" | "gt" | "gte" | "lt" | "lte" => self.value(path, &first, false),
+            "eq" | "ne" | "neq" | "gt" | "gte" | "lt" | "lte" => self.value(path, &first),
             "in" | "nin" | "all" => {
                 let elements: Vec<_> = first
                     .iter()
                     .flat_map(|it| self.tracer.elements(*it))
                     .collect();
-                let values = elements
-                    .iter()
-                    .map(|(it, _)| self.value(path, it, name == "all"));
+                let values = elements.iter().map(|(it, _)| self.value(path, it));
                 let mut values: Vec<Bson> = values.collect();
                 // At most one element is the caller.
                 let callers = values
@@ -270,7 +251,7 @@ impl<'t, 'f> Reader<'t, 'f> {
                 values.into()
             }
             "elemMatch" => {
-                self.value(path, &[], true);
+                self.value(path, &[]);
                 let inner = self.condition(path, &first, depth);
                 let on_element = |it: Document| {
                     it.get(path)
@@ -282,7 +263,7 @@ impl<'t, 'f> Reader<'t, 'f> {
                     .collect();
             }
             _ => {
-                self.value(path, &[], false);
+                self.value(path, &[]);
                 return vec![Document::new()];
             }
         };
@@ -339,68 +320,5 @@ impl<'t, 'f> Reader<'t, 'f> {
             _ => doc! { operator: list },
         });
         filters.collect()
-    }
-
-    /// `call` is one of `add`, `set` or `update`.
-    pub(super) fn read_data(&mut self, call: Term) {
-        let argument = self.tracer.first_argument(call);
-        let data = self.tracer.member(&argument, "data");
-        let is_known = |it: &Term| matches!(self.tracer.shape(*it), Shape::Object | Shape::Array);
-        // node-sdk and js-sdk take the document itself.
-        let has_data = data.iter().any(is_known);
-        self.content.has_unknown_data |= !has_data && !data.is_empty();
-        self.objects = 0;
-        self.document("", if has_data { &data } else { &argument }, 0);
-    }
-
-    fn document(&mut self, path: &str, terms: &[Term], depth: usize) {
-        self.has_alternatives |= path.is_empty() && terms.len() > 1;
-        for &term in terms {
-            let shape = self.tracer.shape(term);
-            let is_known = matches!(shape, Shape::Object | Shape::Array);
-            self.objects += usize::from(is_known);
-            if !is_known || depth > DEPTH_MAX || self.objects > OBJECTS_MAX {
-                self.content.has_unknown_data |= path.is_empty();
-            } else if shape == Shape::Array {
-                let items = self.tracer.items(&[term]);
-                self.document(path, &items, depth + 1);
-            } else {
-                for (part, _) in self.tracer.parts(term) {
-                    match part {
-                        Part::Field(name, value) => self.field(join(path, name), &value, depth + 1),
-                        Part::Spread(sources) => self.document(path, &sources, depth + 1),
-                        Part::Computed => self.content.has_unknown_data |= path.is_empty(),
-                    }
-                }
-            }
-        }
-    }
-
-    fn field(&mut self, path: String, terms: &[Term], depth: usize) {
-        let (mut values, mut is_list) = (Vec::new(), false);
-        for &term in terms {
-            let operands = match self.tracer.shape(term) {
-                Shape::Array => vec![vec![term]],
-                Shape::Call("push" | "unshift" | "addToSet" | "pull") => {
-                    self.tracer.arguments(term)
-                }
-                _ => {
-                    values.push(term);
-                    continue;
-                }
-            };
-            is_list = true;
-            values.extend(self.flatten(operands).into_iter().flat_map(|it| it.0));
-        }
-        if path.split('.').count() < DATA_LEVELS_MAX {
-            self.document(&path, &values, depth);
-        }
-        let has_openid = self.has_openid(&path, &values);
-        self.content.written.push(Field {
-            path,
-            has_openid,
-            is_list,
-            ..Field::default()
-        });
     }
 }

@@ -1,7 +1,7 @@
 //! Chooses who may call each function, where the production preset would admit too many callers or too few.
 //!
 //! A rule that the project file already has is never replaced, and no rule admits a user whom its `invoke_default` refuses,
-//! except to a public HTTP path.
+//! except to a public HTTP path. A rule that admits fewer users than that default is only offered, unless `cloudbaserc.json` has it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,7 +16,7 @@ use super::declarations::{self, Role};
 use super::declared::Settings;
 use super::signs::Signs;
 use super::sources::Sources;
-use super::{Survey, notices};
+use super::{Survey, notices, routes};
 use crate::flow::FileId;
 use crate::layout::Kind;
 use crate::phone_check;
@@ -38,9 +38,13 @@ const DECLARED: Text = Text::fixed(
     "cloudbaserc.json closes these functions",
     "cloudbaserc.json 禁止调用这些云函数",
 );
-const UNCALLED: Text = Text::fixed(
-    "No page calls these functions. Other functions and `yunbase fn invoke` still reach them. Change a rule if an app outside this project calls the function",
-    "没有页面调用这些云函数。其他云函数和 `yunbase fn invoke` 仍可调用它们。如果本项目之外的应用会调用某个云函数，请修改其规则",
+const RELAY: Text = Text::fixed(
+    "users can reach these functions, which call functions by a computed name. Invoke rules do not apply to such calls, so a user who controls the name reaches even closed functions. Check the name against a list, or give `callers` to each function that users must not reach",
+    "用户可以调用到这些云函数，而它们会调用名称在运行时才确定的云函数。调用规则对这类调用无效，因此能控制该名称的用户连已关闭的云函数也能调用。请用白名单校验名称，或为每个不应让用户调用到的云函数设置 `callers`",
+);
+const NEEDS_OPENID: Text = Text::fixed(
+    "these functions read OPENID, which only WeChat users have, but other users can call them too; apply these rules unless the functions handle such callers",
+    "这些云函数会读取只有微信用户才有的 OPENID，但其他用户也能调用它们；除非云函数能处理这类调用方，否则请应用这些规则",
 );
 const PAYS_ANYBODY: Text = Text::fixed(
     "users can call this function, which refunds or pays out without reading who calls; check `getWXContext().OPENID` against the order or your administrators, or set its invoke rule to false",
@@ -49,10 +53,6 @@ const PAYS_ANYBODY: Text = Text::fixed(
 const CLOSED_BUT_CALLED: Text = Text::fixed(
     "the app calls this function, but its invoke rule is false; if users need it, remove the rule and run this command again",
     "小程序会调用该云函数，但它的调用规则是 false；如果用户需要它，请删除该规则并重新运行本命令",
-);
-const READS_OPENID: Text = Text::fixed(
-    "These functions need OPENID, which only WeChat users have. Widen a rule only if the function handles callers without it",
-    "这些云函数需要 OPENID，而只有微信用户才有 OPENID。仅当云函数能处理没有它的调用方时，才可放宽规则",
 );
 const PUBLIC_PATH: Text = Text::fixed(
     "These functions have a public HTTP path, so anybody can call them",
@@ -70,7 +70,7 @@ pub(crate) struct InvokeRule {
     pub(crate) reason: Text,
 }
 
-/// Whether `rule` is the one that this command makes the default, and gives to a function that reads `OPENID`.
+/// Whether `rule` is the one that this command makes the default, and offers for a function that reads `OPENID`.
 pub(crate) fn is_for_wechat_users(rule: &Value) -> bool {
     rule == WECHAT_USERS
 }
@@ -148,7 +148,7 @@ pub(super) fn choose(
     };
     let is_receiver = |name: &str| callbacks.contains_key(name) || is_handler(name);
     let guarded = declarations::with_callees(&code, is_receiver);
-    let mut roles = BTreeMap::new();
+    let (mut roles, mut open) = (BTreeMap::new(), BTreeSet::new());
     for (name, settings) in callers.settings {
         let name = name.as_str();
         let Code { files, signs, .. } = code.get(name).unwrap_or(&no_code);
@@ -170,10 +170,10 @@ pub(super) fn choose(
         notices::report_members(sources, files, orders, is_needed, findings);
         findings.extend(notices::unchecked_refund(sources, files, orders).map(|it| it.about(name)));
         let is_uncalled = !is_needed
+            && !signs.reads_request
+            && !routes::is_requested(sources, name)
             && !sources.layout.packages.is_empty()
             && ![SHARING_FUNCTION, phone_check::NAME].contains(&name);
-        // A library could receive any string of the app as a name.
-        let is_certain = callers.called.is_complete && !sources.mentions.app_strings.contains(name);
         let is_for_wechat =
             signs.reads_openid && !signs.reads_uid && !is_web && !settings.serves_http;
         let setting = format!("{INVOKE_PREFIX}{name}");
@@ -192,8 +192,6 @@ pub(super) fn choose(
             () if !list_admits_users && !is_needed => None,
             // The preset closes it.
             () if settings.is_triggered && !is_called => None,
-            () if is_uncalled && is_certain => Some((false.into(), UNCALLED)),
-            () if is_for_wechat => Some((wechat_users.as_str().into(), READS_OPENID)),
             () if is_for_web => Some((SIGNED_IN_USERS.into(), FOR_WEB)),
             () if settings.is_triggered => Some((users.as_str().into(), TRIGGERED)),
             () => None,
@@ -220,6 +218,7 @@ pub(super) fn choose(
         let names_users = ["auth.openid", "auth.uid"]
             .iter()
             .any(|id| rule.as_ref().unwrap_or(&users).contains(id));
+        let has_rule = rule.is_some();
         let is_open = rule.map_or(!settings.is_triggered && users != "false", |rule| {
             rule != "false"
         });
@@ -234,6 +233,9 @@ pub(super) fn choose(
                 && (is_web || settings.serves_http || sources.layout.kind == Kind::Web),
         };
         roles.insert(name, role);
+        if is_open && list_admits_users {
+            open.insert(name);
+        }
         if is_open
             && list_admits_users
             && let Some(folder) = sources.layout.functions.get(name)
@@ -263,12 +265,21 @@ pub(super) fn choose(
                     Task::Check,
                 );
             }
+            if is_for_wechat && wechat_users != users && !has_rule && !is_uncalled {
+                let finding = Finding::new(folder, None, "access", NEEDS_OPENID).about(name);
+                findings.push(finding.to(Task::Check).offer(&member, &*wechat_users));
+            }
         }
         if let Some((rule, reason)) = chosen {
             survey
                 .invoke_rules
                 .insert(setting, InvokeRule { rule, reason });
         }
+    }
+    let reached = declarations::with_callees(&code, |name| open.contains(name));
+    for name in reached.into_iter().filter(|name| code[name].is_relay) {
+        let finding = Finding::new(&sources.layout.functions[name], None, "access", RELAY);
+        findings.push(finding.about(name).to(Task::Check));
     }
     declarations::list_callers(sources, &code, &roles, survey, findings);
     declarations::offer_optional_openid(sources, &code, &roles, survey, findings);

@@ -12,7 +12,7 @@ use super::functions::Imports;
 use super::notices::EventReads;
 use super::signs::Signs;
 use super::sources::{Reporter, Side};
-use super::{Survey, environments, file_ids, unsupported};
+use super::{Survey, environments, file_ids, routes, unsupported};
 use crate::flow::{FileId, Strings, is_constant, is_distinctive};
 use crate::layout::Kind;
 use crate::script::{self, range};
@@ -33,6 +33,8 @@ pub(super) struct Mentions {
     pub(super) imports: BTreeMap<FileId, Imports>,
     /// The environment variables that functions read by name, with their offsets.
     pub(super) variables: Vec<(FileId, String, usize)>,
+    /// The paths of functions in URLs of the vendor, each after its offset.
+    pub(super) http_paths: Vec<(FileId, usize, String)>,
     pub(super) has_ai: bool,
     pub(super) has_models_sdk: bool,
 }
@@ -69,6 +71,8 @@ impl Reader<'_, '_> {
     pub(super) fn note_text(&mut self, text: &str, offset: usize) {
         let names = file_ids(text).map(|(_, name)| name.to_owned());
         self.survey.environments.extend(names);
+        let paths = routes::paths(text).map(|(at, path)| (self.file, offset + at, path.to_owned()));
+        self.mentions.http_paths.extend(paths);
         unsupported::vendor_urls(text, offset, &mut self.report);
     }
 
@@ -156,6 +160,9 @@ fn alternatives<'a>(value: &Expression<'a>) -> Vec<&'a str> {
 impl<'a> Visit<'a> for Reader<'_, '_> {
     fn enter_node(&mut self, node: AstKind<'a>) {
         unsupported::in_code(node, self.kind, &mut self.report);
+        if self.side == Side::App {
+            unsupported::in_app(node, &mut self.report);
+        }
         if self.side == Side::Function {
             unsupported::in_function(node, &mut self.report);
             self.signs.note(node);

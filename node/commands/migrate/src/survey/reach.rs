@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::is_library;
 use super::sources::Sources;
 use crate::flow::{FileId, Resolver};
-use crate::layout::Kind;
+use crate::layout::{Kind, skill_folders};
 use crate::tree::{Tree, child, extension, is_within, resolve};
 
 /// WeChat loads these without a declaration.
@@ -48,11 +48,9 @@ fn unused_in(
     let mut pending = pages(&manifest, root);
     pending.extend(IMPLICIT.map(|name| child(root, name)));
     let workers = &manifest["workers"];
-    if let Some(folder) = workers
-        .as_str()
-        .or(workers["path"].as_str())
-        .and_then(|it| resolve(root, it))
-    {
+    let workers = workers.as_str().or(workers["path"].as_str());
+    let workers = workers.and_then(|it| resolve(root, it));
+    for folder in skill_folders(&manifest, root).chain(workers) {
         pending.extend(
             files
                 .keys()

@@ -14,9 +14,8 @@ const STEPS_MAX: usize = 1024;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Method {
-    /// `get`, `watch` or an aggregation, to which rules apply alike.
+    /// `get`, `count`, `watch` or an aggregation, to which rules apply alike.
     Read,
-    Count,
     /// The collection is the `from` of a `lookup`.
     Join,
     Add,
@@ -28,8 +27,7 @@ pub(super) enum Method {
 impl Method {
     fn of(name: &str) -> Option<Self> {
         Some(match name {
-            "get" | "watch" | "end" => Self::Read,
-            "count" => Self::Count,
+            "get" | "count" | "watch" | "end" => Self::Read,
             "lookup" => Self::Join,
             "add" => Self::Add,
             "set" => Self::Set,
@@ -37,14 +35,6 @@ impl Method {
             "remove" => Self::Remove,
             _ => return None,
         })
-    }
-
-    pub(super) fn reads(self) -> bool {
-        matches!(self, Self::Read | Self::Count | Self::Join)
-    }
-
-    pub(super) fn adds(self) -> bool {
-        matches!(self, Self::Add | Self::Set)
     }
 }
 
@@ -54,10 +44,8 @@ pub(super) struct Content {
     /// One for each branch of the code.
     pub(super) filters: Vec<Document>,
     pub(super) compared: Vec<Field>,
-    pub(super) written: Vec<Field>,
-    /// Whether the filter, or the data, may have further fields.
+    /// Whether the filter may have further fields.
     pub(super) has_unknown_filter: bool,
-    pub(super) has_unknown_data: bool,
     /// Whether all this may belong to another collection that the same code serves.
     pub(super) is_ambiguous: bool,
 }
@@ -132,9 +120,6 @@ fn read(
     let contents = steps.into_iter().map(|(name, steps)| {
         let mut reader = Reader::new(tracer);
         steps.iter().for_each(|step| reader.read_filter(*step));
-        if method.adds() || method == Method::Update {
-            reader.read_data(call);
-        }
         let has_alternatives = reader.has_alternatives || steps.iter().flatten().count() > 1;
         let mut content = reader.content;
         content.has_unknown_filter |= is_untraced;

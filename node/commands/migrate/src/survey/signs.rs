@@ -15,6 +15,13 @@ const EVENTS: [&str; 3] = [
     "wxa_media_check",
     "wxa_trade_controlled",
 ];
+const REQUEST_MEMBERS: [&str; 5] = [
+    "httpMethod",
+    "isBase64Encoded",
+    "multiValueHeaders",
+    "pathParameters",
+    "queryStringParameters",
+];
 /// The ends of the URLs of WeChat Pay that take money from the merchant.
 const PAYOUT_PATHS: [&str; 6] = [
     "/secapi/pay/refund",
@@ -37,7 +44,7 @@ pub(super) struct Signs {
     pub(super) reads_goods: bool,
     /// It refunds or transfers money.
     pub(super) pays_out: bool,
-    /// It reads the method of an HTTP request.
+    /// It reads a member that only the event of an HTTP request has.
     pub(super) reads_request: bool,
     /// The pushed events that it names.
     pub(super) events: BTreeSet<String>,
@@ -118,7 +125,7 @@ impl Signs {
                 self.reads_uid = true;
             }
             ("cloudPay", "refund" | "profitSharing" | "multiProfitSharing") => self.pays_out = true,
-            (_, "httpMethod") => self.reads_request = true,
+            _ if REQUEST_MEMBERS.contains(&member) => self.reads_request = true,
             (_, "MsgType" | "FromUserName") => self.reads_message = true,
             (_, "OutTradeNo" | "GoodsInfo" | "WeChatPayInfo") => self.reads_goods = true,
             _ => {}

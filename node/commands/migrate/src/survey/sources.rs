@@ -102,6 +102,7 @@ impl<'s> Sources<'s> {
         let cloudbaserc = child(&layout.project, "cloudbaserc.json");
         let paths = tree
             .files()
+            .chain(tree.outside_files())
             .filter(|path| *path == cloudbaserc || is_surveyed(layout, path));
         let paths = paths.filter(|path| !web.pages.contains(*path) && !web.servers.contains(*path));
         let paths = paths.map(|path| match layout.is_function(path) {

@@ -140,7 +140,8 @@ fn unsupported_features_are_reported_at_their_lines_after_the_edit() {
             "shipping",
             "rules",
             "variables",
-            "deploy"
+            "deploy",
+            "doctor"
         ]
     );
     assert!(report.configure[6].message.contains("variables MCH_ID. "));
@@ -262,4 +263,12 @@ fn an_early_error_of_a_function_is_reported_and_its_names_are_still_found() {
     let sloppy =
         "var a = 010, a, package; function f(b, b) {} function f() {} with (a) {} delete a; return";
     assert_eq!(places(&Project::with(&[(path, sloppy)]).migrate()), [""; 0]);
+}
+
+#[test]
+fn an_option_that_wechat_may_ignore_is_reported_in_pages() {
+    let code =
+        "cloud.database({ throwOnNotFound: true })\ncloud.database({ throwOnNotFound: false })";
+    let report = Project::with(&[("a.js", code), ("cloudfunctions/f/index.js", code)]).migrate();
+    assert_eq!(places(&report), ["a.js:2 option"]);
 }

@@ -124,6 +124,19 @@ pub(super) fn in_code(node: AstKind<'_>, kind: Kind, report: &mut Reporter<'_>) 
     }
 }
 
+pub(super) fn in_app(node: AstKind<'_>, report: &mut Reporter<'_>) {
+    if let AstKind::ObjectProperty(property) = node
+        && property.key.is_specific_static_name("throwOnNotFound")
+        && !matches!(&property.value, Expression::BooleanLiteral(it) if it.value)
+    {
+        let message = text!(
+            "with `throwOnNotFound: false`, `doc(id).get()` returns null for a missing document, while WeChat's own client may ignore the option and fail; remove it if pages handle a missing document in `catch` or `fail`",
+            "设置 `throwOnNotFound: false` 后，文档不存在时 `doc(id).get()` 会返回 null，而微信原生的客户端可能忽略该选项并报错；如果页面是在 `catch` 或 `fail` 中处理文档不存在的情况，请删除该选项"
+        );
+        report.add(range(property).start, "option", message);
+    }
+}
+
 pub(super) fn in_function(node: AstKind<'_>, report: &mut Reporter<'_>) {
     if let AstKind::StaticMemberExpression(member) = node
         && member.property.name.as_str() == "AI"

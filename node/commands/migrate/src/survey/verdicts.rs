@@ -91,7 +91,7 @@ impl Checker {
         let verdicts: Vec<Verdict> = verdicts.map(|it| it.unwrap_or(Verdict::Unknown)).collect();
         let worst = verdicts.iter().copied().max().unwrap_or(Verdict::Unknown);
         let action = match request.method {
-            Method::Read | Method::Count | Method::Join => Action::Read,
+            Method::Read | Method::Join => Action::Read,
             Method::Add | Method::Set => Action::Create,
             Method::Update => Action::Update,
             Method::Remove => Action::Delete,
@@ -165,9 +165,9 @@ fn needs_values(rule: &str, request: &Request) -> bool {
         .content
         .compared
         .iter()
-        .filter(|it| it.is_any_user || !(it.is_literal || it.has_openid));
+        .filter(|it| !(it.is_literal || it.has_openid));
     rule.contains("request.data")
-        || (request.method.adds() && rule.contains("doc."))
+        || (matches!(request.method, Method::Add | Method::Set) && rule.contains("doc."))
         || (request.side == Side::Web
             && (rule.contains("auth.uid") || rule.contains("auth.loginType")))
         || computed.any(|field| {
@@ -179,7 +179,7 @@ fn needs_values(rule: &str, request: &Request) -> bool {
 fn operation(method: Method, filter: RawDocumentBuf) -> Op {
     let collection = COLLECTION.to_owned();
     match method {
-        Method::Read | Method::Count => Op::Count { collection, filter },
+        Method::Read => Op::Count { collection, filter },
         Method::Join => Op::Aggregate {
             collection: "start".to_owned(),
             pipeline: vec![rawdoc! {

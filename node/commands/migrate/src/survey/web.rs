@@ -12,15 +12,14 @@ use yunbase_cli::text;
 use super::callers::Called;
 use super::mentions::NAME_BYTES_MAX;
 use super::sources::{Side, Sources};
-use super::{CLOSED, Survey, callers, is_for_web_users, is_for_wechat_users, queries};
+use super::{Survey, callers, is_for_web_users, is_for_wechat_users};
 use crate::flow::{Site, Strings};
 use crate::layout::Kind;
+use crate::presets::CLOSED;
 use crate::report::{Finding, Step, Task};
 use crate::tree::Tree;
 
 const ANONYMOUS_METHODS: [&str; 2] = ["signInAnonymously", "anonymousAuthProvider"];
-/// With these, visitors create their own accounts, which an admin does not allow.
-const SIGN_UP_METHODS: [&str; 2] = ["signUp", "signInWithOtp"];
 
 const PUBLISH: Text = Text::fixed(
     "Build and publish the code that uses js-sdk again; until then it uses the old environment. The accounts of web users are not copied. If the nodes have `cors_origins`, add the origin of the pages.",
@@ -31,12 +30,8 @@ const KEY: Text = Text::fixed(
     "`accessKey` 不能使用云开发的密钥；请改用 `yunbase key create --publishable` 创建的密钥，切勿使用私密密钥，否则任何访客都能读到它",
 );
 const COLLECTION: Text = Text::fixed(
-    "web pages use these collections directly, and see at most their user's own documents. For an admin, create accounts with `yunbase user create NAME`, sign in with a password, and set `\"rules\": {\"read\": \"auth.uid in ['UID']\", \"write\": \"auth.uid in ['UID']\"}`, joined by `||` to what other users need. A rule that admits anonymous users admits everybody",
-    "网页直接使用这些集合，但最多只能看到当前用户自己的文档。如果是管理后台，请用 `yunbase user create NAME` 创建账号，以密码登录，并设置 `\"rules\": {\"read\": \"auth.uid in ['UID']\", \"write\": \"auth.uid in ['UID']\"}`，再用 `||` 加上其他用户所需的条件。允许匿名用户的规则等于允许所有人",
-);
-const PERSONAL: Text = Text::fixed(
-    "web users add to these collections, and each sees only their own documents. Personal data needs no other rules; if users or the staff shared documents, copy the old rules",
-    "网页用户会向这些集合添加文档，且每人只能看到自己的文档。个人数据无需其他规则；如果用户或员工之间需要共享文档，请照搬原来的安全规则",
+    "web pages use these collections directly, and no preset lets them change the documents of others. For an admin, create accounts with `yunbase user create NAME`, sign in with a password, and set `\"rules\": {\"read\": \"auth.uid in ['UID']\", \"write\": \"auth.uid in ['UID']\"}`, joined by `||` to what other users need. A rule that admits anonymous users admits everybody",
+    "网页直接使用这些集合，而任何预设权限都不允许修改他人的文档。如果是管理后台，请用 `yunbase user create NAME` 创建账号，以密码登录，并设置 `\"rules\": {\"read\": \"auth.uid in ['UID']\", \"write\": \"auth.uid in ['UID']\"}`，再用 `||` 加上其他用户所需的条件。允许匿名用户的规则等于允许所有人",
 );
 const SHARED: Text = Text::fixed(
     "both web pages and the Mini Program call these functions. For an admin, sign in with a password and set `\"invoke.NAME\": \"auth.loginType == 'WECHAT' || auth.uid in ['UID']\"` in `policy`; use `true` only if anybody may call the function. Every WeChat user can call it, so it must check the caller of each action that is for the staff",
@@ -165,31 +160,16 @@ pub(super) fn report(
             findings.push(finding.about(name).to(task));
         }
     }
-    report_collections(sources, project_file, survey, findings);
-}
-
-fn report_collections(
-    sources: &Sources<'_>,
-    project_file: &Value,
-    survey: &Survey,
-    findings: &mut Vec<Finding>,
-) {
-    let has_sign_up = calls(sources).any(|site| SIGN_UP_METHODS.contains(&site.name()));
     for (name, uses) in &survey.uses {
         let own = project_file["collections"][name].get("rules");
-        let rules = own.or(survey.declared_rules.get(name));
-        let Some((file, line)) = &uses.web_place else {
-            continue;
+        let task = match own.or(survey.declared_rules.get(name)) {
+            None => Task::Check,
+            Some(rules) if rules == CLOSED => Task::EditProjectFile,
+            Some(_) => continue,
         };
-        let finding = |message| Finding::new(file, Some(*line), "collection", message).about(name);
-        if rules.is_none()
-            && sources.layout.kind == Kind::Web
-            && queries::is_added_by_web(sources, name)
-            && (has_sign_up || queries::is_read_by_user(sources, name))
-        {
-            findings.push(finding(PERSONAL).to(Task::Check));
-        } else if rules.is_none_or(|rules| rules == CLOSED) {
-            findings.push(finding(COLLECTION));
+        if let Some((file, line)) = &uses.web_place {
+            let finding = Finding::new(file, Some(*line), "collection", COLLECTION);
+            findings.push(finding.about(name).to(task));
         }
     }
 }

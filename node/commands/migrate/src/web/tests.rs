@@ -196,15 +196,12 @@ fn an_admin_is_told_what_it_needs_and_nothing_is_opened_for_it() {
             places(&report),
             expected.map(|it| format!("admin/api.js:{it}"))
         );
-        assert!(
-            report
-                .findings
-                .iter()
-                .all(|it| it.task == Task::EditProjectFile)
-        );
+        let tasks = [Task::EditProjectFile, Task::Check, Task::EditProjectFile];
+        assert!(report.findings.iter().map(|it| it.task).eq(tasks));
         assert!(message(&report, "sign-in").contains("\"sign_in.anonymous\": true"));
         assert!(message(&report, "collection").contains("auth.uid in ['UID']"));
-        assert!(report.to_string().contains("`cors_origins`") && report.without_rules.is_empty());
+        assert!(report.to_string().contains("`cors_origins`"));
+        assert_eq!(report.without_rules[0].collection, "banners");
         let mut file = project_file(&project);
         assert_eq!(
             file["policy"]["invoke.report"],
@@ -214,10 +211,7 @@ fn an_admin_is_told_what_it_needs_and_nothing_is_opened_for_it() {
             file["policy"]["invoke.nightly"].is_null()
                 && file["policy"]["sign_in.anonymous"].is_null()
         );
-        assert_eq!(
-            file["collections"],
-            json!({ "banners": { "rules": "ADMINONLY" } })
-        );
+        assert_eq!(file["collections"], json!({ "banners": {} }));
 
         file["policy"] = json!({ "sign_in.anonymous": false, "invoke.report": "auth.uid == 'a'" });
         file["collections"]["banners"]["rules"] = "ADMINWRITE".into();

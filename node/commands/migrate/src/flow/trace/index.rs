@@ -21,8 +21,6 @@ pub(super) struct Index {
     pub(super) constructions: HashSet<CallId>,
     /// The objects that stand for all instances of a class.
     pub(super) instances: HashSet<ObjectId>,
-    /// The functions that receive the parameters of a page.
-    pub(super) load_handlers: HashSet<ObjectId>,
 }
 
 pub(super) fn objects(flow: &Flow, node: Node) -> impl Iterator<Item = ObjectId> {
@@ -42,10 +40,6 @@ impl Index {
         }
         for (id, call) in flow.calls.iter().enumerate() {
             index.origins.insert(call.result, Origin::Result(id));
-            if let ("onLoad" | "useLoad", Some(hook)) = (flow.call_name(id), call.arguments.first())
-            {
-                index.load_handlers.extend(objects(flow, *hook));
-            }
         }
         (0..flow.objects.len()).for_each(|id| index.add_object(flow, id));
         for write in &flow.writes {
@@ -101,8 +95,6 @@ impl Index {
             self.members.insert(*node, (id, *name));
             if *name == PROTOTYPE {
                 self.instances.extend(objects(flow, *node));
-            } else if flow.text(*name) == "onLoad" {
-                self.load_handlers.extend(objects(flow, *node));
             }
         }
         if let Some(function) = &object.function {

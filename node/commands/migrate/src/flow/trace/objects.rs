@@ -34,10 +34,6 @@ impl<'f> Tracer<'f> {
                     object.rest.filter(|_| !object.written.contains(&name))
                 }
                 Source::Value(value) => Some(value),
-                Source::PageInput => {
-                    found.push(*term);
-                    None
-                }
                 _ => Some(Value::Unknown),
             };
             found.extend(rest.map(|rest| Term::of(flow.derived(rest, name), None)));
@@ -55,7 +51,7 @@ impl<'f> Tracer<'f> {
     }
 
     /// The values of all members.
-    pub(crate) fn items(&mut self, terms: &[Term]) -> Vec<Term> {
+    pub(super) fn items(&mut self, terms: &[Term]) -> Vec<Term> {
         let elements = terms.iter().flat_map(|term| self.elements(*term));
         elements.flat_map(|(values, _)| values).collect()
     }

@@ -57,10 +57,13 @@ fn the_tasks_are_numbered_by_urgency_and_have_each_sentence_once() {
     let numbers = text
         .lines()
         .filter_map(|line| line.trim().split_once(". ")?.0.parse::<u8>().ok());
-    assert!(numbers.eq(1..=11), "{text}");
-    assert!(
-        section(&text, "Money and access")[1].starts_with("goods: a.js:1 → \"ADMINWRITE\" [goods-")
-    );
+    assert!(numbers.eq(1..=13), "{text}");
+    let rules = &section(&text, "Money and access")[2..];
+    assert!(rules[1].starts_with("READONLY    所有用户可读，仅创建者可读写 / "));
+    assert!(rules[2].starts_with("Every user can read everything"));
+    assert!(rules[9].starts_with("goods: a.js:1 → \"READONLY\" [goods-"));
+    let (_, last) = text.split_once("13. ").unwrap();
+    assert!(last.contains("as two users. Then run `yunbase doctor`"));
     let code = section(&text, "Code and settings");
     assert_eq!([code[2], code[4]], ["lost: a.js:3", "a.js:2"]);
     assert!(text.contains("secrets with `yunbase fn config FUNCTION --secret NAME`"));
@@ -73,7 +76,7 @@ fn the_tasks_are_numbered_by_urgency_and_have_each_sentence_once() {
     let chinese = report.text(Language::Chinese).to_string();
     assert_eq!(chinese.lines().count(), text.lines().count());
     for part in [
-        "\n   3. 项目中没有该云函数；",
+        "\n   4. 项目中没有该云函数；",
         "lost：a.js:3",
         "改动文件 9 个",
         "wx.cloud.init 没有指定环境（app.js:",
@@ -118,7 +121,7 @@ fn money_comes_first_and_finished_work_is_a_count() {
     );
     assert_eq!(lines[4], "f45: cloudfunctions/f45/index.js:2");
     assert!(
-        lines.len() < 30 && text.contains("Invoke rules: 45."),
+        lines.len() < 40 && text.contains("Invoke rules: 0."),
         "{text}"
     );
 }

@@ -1,4 +1,4 @@
-//! Tests of the advice on rules, of `createCollection` and of `orderBy`.
+//! Tests of the collections that are declared, of `createCollection` and of `orderBy`.
 
 use serde_json::{Value, json};
 
@@ -19,7 +19,7 @@ fn declared(project: &Project) -> Vec<String> {
 }
 
 #[test]
-fn collections_that_pages_use_without_rules_get_a_line_to_add() {
+fn collections_that_pages_use_without_rules_are_listed() {
     let page = "db.collection('goods').where({}).get()
         const todos = db.collection('todos'); todos.add({}); todos.doc(id).get()
         db.collection('orders').get(); db.collection('ruled').get()
@@ -39,17 +39,12 @@ fn collections_that_pages_use_without_rules_get_a_line_to_add() {
         .map(|it| format!("{}:{} {}", it.file, it.line, it.add))
         .collect();
     let expected = [
-        r#"a.js:1 "goods": {"rules": "ADMINWRITE"}"#,
+        r#"a.js:1 "goods": {}"#,
         r#"a.js:3 "orders": {}"#,
         r#"a.js:4 "shops": {}"#,
-        r#"a.js:2 "todos": {"rules": "PRIVATE"}"#,
+        r#"a.js:2 "todos": {}"#,
     ];
     assert_eq!(lines, expected);
-    assert!(
-        report.without_rules[0]
-            .reason
-            .contains("PRIVATE gives empty lists")
-    );
 }
 
 #[test]
@@ -104,120 +99,6 @@ fn a_misspelled_direction_is_reported() {
     assert!(report.findings[0].message.starts_with("acs: "));
 }
 
-/// The rules that are suggested for the collection `name`, which the code has as `c`.
-fn suggested(name: &str, page: &str, function: &str) -> Value {
-    let start = format!("const c = db.collection('{name}');");
-    let (page, function) = (
-        format!("{start} {page}"),
-        format!("{start} const {{ OPENID }} = cloud.getWXContext(); {function}"),
-    );
-    let report = Project::with(&[INIT, ("a.js", &page), (FUNCTION, &function)]).migrate();
-    let line: Value =
-        serde_json::from_str(&format!("{{{}}}", report.without_rules[0].add)).unwrap();
-    let rules = line[name]["rules"].clone();
-    assert_eq!(
-        report.without_rules[0].rules.clone().unwrap_or_default(),
-        rules
-    );
-    rules
-}
-
-#[test]
-fn documents_that_are_tied_to_an_openid_get_a_custom_rule() {
-    let add = "c.add({ data: { buyer: OPENID, phone } })";
-    for (page, function, read) in [
-        (
-            "c.where({ buyer: me }).get()",
-            add,
-            "doc.buyer == auth.openid",
-        ),
-        ("c.doc(id).get()", add, "doc.buyer == auth.openid"),
-        (
-            "const { openid: id } = app.globalData; c.where({ kehu: id, state }).get()",
-            "",
-            "doc.kehu == auth.openid",
-        ),
-        (
-            "c.where({ 'by.id': '{openid}' }).get()",
-            "",
-            "doc.by.id == auth.openid",
-        ),
-        (
-            "c.where({ a: me }).get()",
-            "c.add({ data: { a: OPENID, b: event.openid } })",
-            "doc.a == auth.openid",
-        ),
-        (
-            "c.doc(me).get()",
-            "c.doc(OPENID).set({ data })",
-            "doc._id == auth.openid",
-        ),
-        (
-            "c.where({ team: me }).get()",
-            "c.add({ team: [OPENID] })",
-            "auth.openid in doc.team",
-        ),
-    ] {
-        assert_eq!(
-            suggested("things", page, function),
-            json!({ "read": read, "write": false }),
-            "{page}"
-        );
-    }
-    let own = "doc._openid == auth.openid";
-    for (filter, read) in [
-        ("{ to: openid }", format!("{own} || doc.to == auth.openid")),
-        (
-            "_.or([{ to: openid }, { from: openid }])",
-            format!("{own} || doc.from == auth.openid || doc.to == auth.openid"),
-        ),
-    ] {
-        let page = format!("c.add({{ data: {{ from, to }} }}); c.where({filter}).get()");
-        assert_eq!(
-            suggested("mail", &page, ""),
-            json!({ "read": read, "write": own })
-        );
-    }
-}
-
-#[test]
-fn nothing_that_may_be_personal_is_published() {
-    for (name, page, function) in [
-        ("users", "c.get()", ""),
-        ("coupons", "c.where({ code: e.code }).get()", ""),
-        ("salaries", "c.count()", ""),
-        ("settings", "c.doc('banner').get()", ""),
-        ("things", "c.get()", "c.add({ data: event })"),
-        (
-            "things",
-            "c.get()",
-            "c.add({ data: { a: OPENID, b: event.openid } })",
-        ),
-        (
-            "things",
-            "c.get()",
-            "c.doc(id).update({ data: { info: { phoneNumber } } })",
-        ),
-        ("things", "c.where({ name, password }).count()", ""),
-        ("things", "c.where({ userId }).get()", ""),
-    ] {
-        assert_eq!(
-            suggested(name, page, function),
-            Value::Null,
-            "{page} {function}"
-        );
-    }
-    let sell = "c.doc(id).update({ data: { stock: _.inc(-1) } })";
-    assert_eq!(
-        suggested(
-            "goods",
-            "c.where(category ? { category } : { sale: true }).get()",
-            sell
-        ),
-        "ADMINWRITE"
-    );
-}
-
 #[test]
 fn the_rules_of_cloudbaserc_are_taken_over() {
     let rule = json!({ "read": "doc.buyer == auth.openid" });
@@ -255,61 +136,14 @@ fn the_rules_of_cloudbaserc_are_taken_over() {
 }
 
 #[test]
-fn a_collection_is_closed_if_only_functions_can_use_it() {
-    let function = (
-        FUNCTION,
-        "db.collection('sessions').add({ data: { token } })",
-    );
-    let project = Project::with(&[INIT, function]);
-    assert!(
-        project
-            .migrate()
-            .access
-            .iter()
-            .any(|it| it.reason.contains("Only functions use these collections"))
-    );
-    assert_eq!(
-        collections(&project),
-        json!({ "sessions": { "rules": "ADMINONLY" } })
-    );
-
-    for other in [
-        ("a.js", "db.collection(chosen).get()"),
-        ("a.js", "library.list('sessions')"),
-        ("a.js", "not parsed ("),
-        (
-            "admin/index.html",
-            "<script src='cloudbase.full.js'></script><script>list('sessions')</script>",
-        ),
-        ("yunbase.json", r#"{"collections": {"sessions": {}}}"#),
-    ] {
-        let project = Project::with(&[INIT, function, other]);
-        project.migrate();
-        assert_eq!(
-            collections(&project),
-            json!({ "sessions": {} }),
-            "{other:?}"
-        );
-    }
-}
-
-#[test]
-fn private_is_suggested_only_if_documents_get_an_owner() {
-    let seats = "c.add({ data: { seats: [{ by: OPENID }] } })";
-    assert_eq!(suggested("games", "c.doc(id).get()", seats), Value::Null);
-    let add = "c.add({ data: { title } });";
-    for page in [
-        "c.doc(id).watch({})",
-        "c.where({ _openid }).get()",
-        "c.doc(id).remove()",
-    ] {
-        assert_eq!(suggested("games", page, add), Value::Null, "{page}");
-        assert_eq!(
-            suggested("games", page, "c.add({ data: { _openid: OPENID } })"),
-            "PRIVATE"
-        );
-        assert_eq!(suggested("games", &format!("{add} {page}"), ""), "PRIVATE");
-    }
+fn a_collection_that_only_functions_use_is_closed_only_on_request() {
+    let function = "db.collection('sessions').add({ data: { token } })";
+    let project = Project::with(&[INIT, (FUNCTION, function)]);
+    let edits = project.migrate().edits;
+    assert_eq!(collections(&project), json!({ "sessions": {} }));
+    project.apply(&[edits[0].edit.id()]).unwrap();
+    let closed = json!({ "sessions": { "rules": "ADMINONLY" } });
+    assert_eq!(collections(&project), closed);
 }
 
 #[test]

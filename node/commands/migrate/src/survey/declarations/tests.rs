@@ -43,7 +43,7 @@ fn declarations(project: &Project) -> Value {
 }
 
 #[test]
-fn only_callers_that_users_cannot_reach_are_written() {
+fn only_the_list_of_a_callback_is_written_and_it_admits_no_user() {
     let project = shop(
         "['buy', 'balance', 'relay', 'mail']",
         &[
@@ -56,8 +56,9 @@ fn only_callers_that_users_cannot_reach_are_written() {
             ("relay", "cloud.callFunction({ name: event.to || 'paid' })"),
         ],
     );
-    let written = json!({ "paid": ["@wechat"], "grant": ["paid"] });
-    let offered = json!({ "paid": ["@wechat", "balance"], "mail": ["@users", "grant"] });
+    let written = json!({ "paid": ["@wechat"] });
+    let offered =
+        json!({ "paid": ["@wechat", "balance"], "grant": ["paid"], "mail": ["@users", "grant"] });
     assert_eq!(declarations(&project), json!([written, offered]));
     assert!(project.migrate().to_string().contains("relay -> paid"));
 }
@@ -73,16 +74,34 @@ fn a_checkout_that_is_its_own_callback_is_the_first_task_whatever_it_mentions() 
             "{text}"
         );
         let offered = json!({ "paid": ["@users", "@wechat"], "grant": ["paid"] });
-        assert_eq!(declarations(&project), json!([{ "grant": [] }, offered]));
+        assert_eq!(declarations(&project), json!([{}, offered]));
     }
+}
+
+#[test]
+fn a_callback_that_pages_call_to_query_an_order_stays_open_to_them() {
+    let buy = ORDER.replace("paid", "settle");
+    let settle = "cloud.cloudPay.queryOrder({ out_trade_no: event.outTradeNo })";
+    let project = shop("['buy', 'settle']", &[("buy", &buy), ("settle", settle)]);
+    let report = project.migrate();
+    assert!(report.settings["policy"]["invoke.settle"].is_null());
+    assert!(
+        report
+            .findings
+            .iter()
+            .any(|it| it.message.contains("`queryOrder`"))
+    );
+    assert_eq!(report.edits.len(), 1);
+    let offered = json!({ "settle": ["@users", "@wechat"] });
+    assert_eq!(declarations(&project), json!([{}, offered]));
 }
 
 #[test]
 fn notices_reach_the_helper_of_a_callback_that_computes_a_name() {
     let paid = format!("{CALLS_GRANT}; cloud.callFunction(event.next)");
     let project = shop("['buy']", &[("buy", ORDER), ("paid", &paid), ("grant", "")]);
-    let written = json!({ "paid": ["@wechat"], "grant": ["@wechat"] });
-    assert_eq!(declarations(&project), json!([written, {}]));
+    let expected = json!([{ "paid": ["@wechat"] }, { "grant": ["@wechat"] }]);
+    assert_eq!(declarations(&project), expected);
 }
 
 #[test]

@@ -40,49 +40,21 @@ fn only_the_url_of_a_stored_file_can_become_an_id() {
 }
 
 #[test]
-fn uploads_are_reported_until_files_have_rules() {
+fn the_rules_of_files_are_one_task_until_they_are_set() {
     let project = Project::with(&[
         ("a.js", &format!("wx.uploadFile({{ url }})\n{UPLOAD}")),
         (
             "cloudfunctions/qr/index.js",
-            "cloud.uploadFile({ cloudPath })",
+            "cloud.uploadFile({ cloudPath })\ncloud.getTempFileURL({ fileList })",
         ),
     ]);
-    assert_eq!(outcome(&project), (Value::Null, vec![2, 1]));
-    assert!(
-        project
-            .migrate()
-            .to_string()
-            .contains(r#""files": {"rules": "PRIVATE"}"#)
-    );
+    assert_eq!(outcome(&project), (Value::Null, vec![2, 1, 2]));
+    let text = project.migrate().to_string();
+    assert_eq!(text.matches("[files-").count(), 4, "{text}");
+    assert!(text.contains("a.js:2, cloudfunctions/qr/index.js:1, 2 → "));
+    assert_eq!(outcome(&site("")), (Value::Null, vec![3]));
     project.write("yunbase.json", r#"{"files": {"rules": "READONLY"}}"#);
     assert_eq!(outcome(&project), ("READONLY".into(), vec![]));
-}
-
-#[test]
-fn files_become_private_only_if_nothing_shares_them() {
-    let project = site("");
-    assert_eq!(outcome(&project), ("PRIVATE".into(), vec![]));
-    assert!(
-        project
-            .migrate()
-            .access
-            .iter()
-            .any(|it| it.reason.contains("only its uploader"))
-    );
-    project.write("yunbase.json", r#"{"preset": "production"}"#);
-    assert_eq!(outcome(&project), (Value::Null, vec![3]));
-    for sharing in [
-        "receipts.limit(9).get()",
-        "receipts.doc(id).get()",
-        "receipts.doc(id).update({ scanUrl })",
-        "app.database().collection('invoices').where({ uid }).get()",
-        "app.callFunction({ name: 'feed' })",
-        "app.storage.from().getPublicUrl(path)",
-        "logo = 'cloud://old.b/logo.png'",
-    ] {
-        assert_eq!(outcome(&site(sharing)), (Value::Null, vec![3]), "{sharing}");
-    }
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! Reports the npm packages that a function loads, but that neither it nor the runtime brings.
+//! Reports the npm packages and files that a function loads, but that neither it nor the runtime brings.
 
 use std::collections::BTreeSet;
 
@@ -6,11 +6,11 @@ use oxc_ast::AstKind;
 use yunbase_base::functions::server::BOOTSTRAP;
 use yunbase_cli::language::Text;
 
-use crate::flow::{FileId, MANAGER_SDK};
+use crate::flow::{FileId, MANAGER_SDK, Resolver};
 use crate::report::{Finding, Task};
 use crate::script::{self, range};
 use crate::survey::sources::Sources;
-use crate::tree::{Tree, child, resolve};
+use crate::tree::{Tree, child, extension, resolve};
 
 const BUILT_IN: &str = "assert async_hooks buffer child_process cluster console constants crypto dgram diagnostics_channel \
     dns domain events fs http http2 https inspector module net os path perf_hooks process punycode querystring readline repl \
@@ -22,14 +22,18 @@ const IN_RUNTIME: &str = "wx-server-sdk @cloudbase/node-sdk @cloudbase/ai @cloud
     protobufjs qs retry safe-buffer sax semver tslib xml2js xmlbuilder";
 
 const UNDECLARED: Text = Text::fixed(
-    "a function loads this package without declaring it, which fails unless another package brings it; add it to `dependencies` in the function's package.json",
-    "云函数加载了未声明的 npm 包，除非其他包恰好依赖它，否则会失败；请把它加入该云函数 package.json 的 `dependencies`",
+    "a function loads this package without declaring it, which fails unless another package brings it; add it to `dependencies` in the function's package.json, or add the file if it is one of your own",
+    "云函数加载了未声明的 npm 包，除非其他包恰好依赖它，否则会失败；请把它加入该云函数 package.json 的 `dependencies`；如果它是你自己的文件，请补上该文件",
+);
+const NO_FILE: Text = Text::fixed(
+    "a function loads this file, which its folder lacks, perhaps because Git ignores it; add the file",
+    "云函数会加载该文件，但它的目录中没有，可能是被 Git 忽略了；请补上该文件",
 );
 
 /// The packages that one script loads.
 #[derive(Default)]
 pub(in crate::survey) struct Imports {
-    /// Each with its offset, and whether it is in a `try` block, and so may be optional.
+    /// Each specifier with its offset, and whether it is in a `try` block, and so may be optional.
     packages: Vec<(String, usize, bool)>,
     try_end: usize,
 }
@@ -53,9 +57,10 @@ impl Imports {
             AstKind::ExportNamedDeclaration(it) => it.source.as_ref().map(|it| it.value.as_str()),
             _ => None,
         };
-        if let Some(name) = specifier.and_then(package) {
+        if let Some(specifier) = specifier.filter(|it| package(it).is_some()) {
             let offset = range(&node).start;
-            self.packages.push((name, offset, offset < self.try_end));
+            self.packages
+                .push((specifier.to_owned(), offset, offset < self.try_end));
         }
     }
 }
@@ -76,6 +81,26 @@ fn package(specifier: &str) -> Option<String> {
         && !name.contains(':')
         && known.all(|known| known != name);
     is_needed.then_some(name)
+}
+
+/// The package that `specifier` names, if nothing brings it to the function in `folder`. `refusals` reports an invalid manifest.
+pub(crate) fn missing_package(tree: &Tree, folder: &str, specifier: &str) -> Option<String> {
+    let name = package(specifier)?;
+    let manifest = tree.json(&child(folder, "package.json")).ok()?;
+    let installed = format!("node_modules/{name}");
+    let is_locked = || {
+        let lock = tree.json(&child(folder, "package-lock.json"));
+        let lock = lock.unwrap_or_default();
+        [&lock["packages"][&installed], &lock["dependencies"][&name]]
+            .iter()
+            .any(|entry| entry.is_object() && entry["dev"] != true)
+    };
+    let is_brought = ["dependencies", "optionalDependencies"]
+        .iter()
+        .any(|group| manifest[group].get(&name).is_some())
+        || tree.folder().join(child(folder, &installed)).exists()
+        || is_locked();
+    (!is_brought).then_some(name)
 }
 
 /// The scripts that the function's entry leads to. Others, such as those of build tools, never run on a node.
@@ -111,37 +136,27 @@ fn loaded(
 }
 
 pub(super) fn report(tree: &Tree, sources: &Sources<'_>, findings: &mut Vec<Finding>) {
+    let resolver = Resolver::new(tree, sources.layout, sources.web);
     for (function, folder) in &sources.layout.functions {
-        // `refusals` reports an invalid file.
-        let Ok(manifest) = tree.json(&child(folder, "package.json")) else {
-            continue;
-        };
-        let is_brought = |name: &str| {
-            let installed = format!("node_modules/{name}");
-            let is_locked = || {
-                let lock = tree
-                    .json(&child(folder, "package-lock.json"))
-                    .unwrap_or_default();
-                let entries = [&lock["packages"][&installed], &lock["dependencies"][name]];
-                entries
-                    .iter()
-                    .any(|entry| entry.is_object() && entry["dev"] != true)
-            };
-            ["dependencies", "optionalDependencies"]
-                .iter()
-                .any(|group| manifest[group].get(name).is_some())
-                || tree.folder().join(child(folder, &installed)).exists()
-                || is_locked()
-        };
+        let manifest = tree.json(&child(folder, "package.json"));
+        let manifest = manifest.unwrap_or_default();
         let settings = sources.layout.outline.functions.get(function);
         let handler = settings.map_or("", |it| &it.config().handler);
         let main = manifest["main"].as_str().unwrap_or_default();
         for file in loaded(tree, sources, folder, handler, main) {
             let imports = sources.mentions.imports.get(&file).into_iter();
-            for (name, offset, is_tried) in imports
-                .flat_map(|it| &it.packages)
-                .filter(|it| !is_brought(&it.0))
-            {
+            for (specifier, offset, is_tried) in imports.flat_map(|it| &it.packages) {
+                let Some(name) = missing_package(tree, folder, specifier)
+                    .filter(|_| resolver.find(sources.flow.path(file), specifier).is_none())
+                else {
+                    continue;
+                };
+                let is_own = extension(&name) == "json"
+                    || (name != *specifier && tree.folder().join(child(folder, &name)).is_dir());
+                let (name, message) = match is_own {
+                    true => (specifier, NO_FILE),
+                    false => (&name, UNDECLARED),
+                };
                 let task = if *is_tried {
                     Task::Check
                 } else {
@@ -149,7 +164,7 @@ pub(super) fn report(tree: &Tree, sources: &Sources<'_>, findings: &mut Vec<Find
                 };
                 findings.push(
                     sources
-                        .finding_at(file, *offset, "package", UNDECLARED)
+                        .finding_at(file, *offset, "package", message)
                         .about(name)
                         .to(task),
                 );
@@ -159,42 +174,4 @@ pub(super) fn report(tree: &Tree, sources: &Sources<'_>, findings: &mut Vec<Find
 }
 
 #[cfg(test)]
-mod tests {
-    use crate::testing::Project;
-
-    #[test]
-    fn a_package_is_named_if_the_function_loads_it_and_nothing_brings_it() {
-        let code = "require('some-package/part'); require('./lib.mjs')
-            try { require('optional') } catch {}
-            require('tool'); require('declared'); require('locked'); require('copied')
-            require('fs/promises'); require('node:test'); require('wx-server-sdk'); require('axios')";
-        let report = Project::with(&[
-            ("cloudfunctions/f/index.js", code),
-            (
-                "cloudfunctions/f/lib.mjs",
-                "import a from '@scope/name/part'; import '#own'",
-            ),
-            ("cloudfunctions/f/gulpfile.js", "require('gulp')"),
-            ("cloudfunctions/f/node_modules/copied/index.js", ""),
-            (
-                "cloudfunctions/f/package.json",
-                r#"{"dependencies": {"declared": "1"}, "devDependencies": {"tool": "1"}}"#,
-            ),
-            (
-                "cloudfunctions/f/package-lock.json",
-                r#"{"packages": {"node_modules/locked": {}, "node_modules/tool": {"dev": true}}}"#,
-            ),
-        ])
-        .migrate();
-        let found = report.findings.into_iter();
-        let found =
-            found.map(|it| format!("{} {} {:?}", it.line.unwrap(), it.name.unwrap(), it.task));
-        let expected = [
-            "1 some-package EditCode",
-            "2 optional Check",
-            "3 tool EditCode",
-            "1 @scope/name EditCode",
-        ];
-        assert_eq!(Vec::from_iter(found), expected);
-    }
-}
+mod tests;

@@ -95,15 +95,14 @@ fn push_handlers_are_closed_and_their_routes_are_named() {
 }
 
 #[test]
-fn only_wechat_users_call_functions_that_read_the_openid() {
+fn functions_that_read_the_openid_get_an_offer_if_other_users_can_call_them() {
     let timer = r#"{"triggers": [{"type": "timer"}]}"#;
     let (policy, report) = migrate(&[
         (
             "a.js",
-            "for (const name of ['both', 'event', 'shared', 'front', 'plain']) wx.cloud.callFunction({ name })",
+            "for (const name of ['event', 'shared', 'front', 'plain']) wx.cloud.callFunction({ name })",
         ),
-        ("cloudfunctions/both/index.js", READS),
-        ("cloudfunctions/both/config.json", timer),
+        ("yunbase.json", r#"{"policy": {"invoke_default": true}}"#),
         ("cloudfunctions/nightly/index.js", READS),
         ("cloudfunctions/nightly/config.json", timer),
         (
@@ -124,10 +123,10 @@ fn only_wechat_users_call_functions_that_read_the_openid() {
             "exports.main = () => ({ OPENID: 1 })",
         ),
     ]);
-    let expected =
-        ["both", "event", "front", "shared"].map(|name| (format!("invoke.{name}"), WECHAT_USERS));
-    assert_eq!(policy, Value::from_iter(expected));
-    assert!(report.findings.is_empty(), "{:?}", report.findings);
+    assert_eq!(policy, json!({}));
+    let offers = report.edits.iter().map(|it| &it.edit);
+    let offers = offers.filter(|it| it.value() == WECHAT_USERS);
+    assert!(offers.map(|it| it.name()).eq(["event", "front", "shared"]));
 }
 
 #[test]
@@ -157,7 +156,7 @@ fn functions_for_the_web_and_http_paths_keep_their_callers() {
     assert_eq!(
         policy,
         json!({
-            "invoke.hook": "true", "invoke.inner": false, "invoke.own": WECHAT_USERS,
+            "invoke.hook": "true", "invoke.inner": false,
             "invoke.member": SIGNED_IN_USERS, "invoke.site": SIGNED_IN_USERS,
         })
     );
@@ -167,21 +166,16 @@ fn functions_for_the_web_and_http_paths_keep_their_callers() {
 }
 
 #[test]
-fn no_rule_is_wider_than_the_default_of_the_project() {
-    for (default, expected) in [
-        (json!(false), "false".to_owned()),
-        (
-            json!("auth.openid in ['a']"),
-            format!("{WECHAT_USERS} && (auth.openid in ['a'])"),
-        ),
-    ] {
-        let file = json!({ "policy": { "invoke_default": default } }).to_string();
-        let (policy, _) = migrate(&[
-            ("yunbase.json", &file),
-            ("cloudfunctions/f/index.js", READS),
-        ]);
-        assert_eq!(policy["invoke.f"], expected);
-    }
+fn no_offer_is_wider_than_the_default_of_the_project() {
+    let file = json!({ "policy": { "invoke_default": "auth.openid in ['a']" } }).to_string();
+    let (policy, report) = migrate(&[
+        ("a.js", "wx.cloud.callFunction({ name: 'f' })"),
+        ("yunbase.json", &file),
+        ("cloudfunctions/f/index.js", READS),
+    ]);
+    assert_eq!(policy, json!({}));
+    let offered = format!("{WECHAT_USERS} && (auth.openid in ['a'])");
+    assert!(report.edits.iter().map(|it| it.edit.value()).eq([offered]));
 }
 
 #[test]
@@ -222,17 +216,14 @@ const WITH_SETUP: [(&str, &str); 3] = [
 ];
 
 #[test]
-fn a_function_that_no_page_calls_is_closed_and_a_later_call_is_reported() {
-    let (policy, report) = migrate(&WITH_SETUP);
-    assert_eq!(policy, json!({ "invoke.setup": false }));
-    assert!(
-        json!(report.access)
-            .to_string()
-            .contains("No page calls these functions")
-    );
-
+fn a_function_that_no_page_calls_is_closed_only_on_request_and_a_later_call_is_reported() {
     let project = Project::with(&[&[INIT][..], &WITH_SETUP].concat());
-    project.migrate();
+    let report = project.migrate();
+    assert!(report.settings["policy"]["invoke.setup"].is_null());
+    assert!(report.edits.iter().map(|it| it.recommended).eq([false]));
+    let closed = project.apply(&[report.edits[0].edit.id()]).unwrap();
+    assert_eq!(closed.settings["policy"]["invoke.setup"], false);
+
     project.write("b.js", "wx.cloud.callFunction({ name: 'setup' })");
     assert_eq!(
         places(&project.migrate()),
@@ -241,25 +232,60 @@ fn a_function_that_no_page_calls_is_closed_and_a_later_call_is_reported() {
 }
 
 #[test]
-fn it_is_only_named_if_a_call_may_be_hidden() {
-    for other in [
-        ("b.js", "wx.cloud.callFunction({ name: chosen })"),
-        ("b.js", "library.run('setup')"),
-        ("b.js", "require(chosen)"),
-        ("package.json", r#"{"dependencies": {"api": "1"}}"#),
-        ("b.js", "not parsed ("),
-        ("miniprogram_npm/api/index.js", "wx.cloud.callFunction(a)"),
-        ("cloudfunctions/cloudbase_auth/index.js", ""),
+fn a_relay_that_users_reach_is_a_task_and_no_function_is_said_to_be_out_of_reach() {
+    let gate =
+        "exports.main = (event) => cloud.callFunction({ name: event.name, data: event.data })";
+    for (called, rule, is_named) in [
+        ("gate", "true", true),
+        ("front", "false", true),
+        ("wipe", "false", false),
     ] {
-        let (policy, report) = migrate(&[&WITH_SETUP[..], &[other]].concat());
-        assert_eq!(policy, json!({ "invoke.setup": WECHAT_USERS }), "{other:?}");
+        let front = called == "front";
+        let file = json!({ "policy": { "invoke.wipe": false, "invoke.gate": rule, "invoke.front": front } });
+        let page = format!("wx.cloud.callFunction({{ name: '{called}' }})");
+        let (_, report) = migrate(&[
+            ("a.js", &page),
+            ("yunbase.json", &file.to_string()),
+            (
+                "cloudfunctions/front/index.js",
+                "cloud.callFunction({ name: 'gate' })",
+            ),
+            ("cloudfunctions/gate/index.js", gate),
+            ("cloudfunctions/wipe/index.js", ""),
+        ]);
+        let task = "cloudfunctions/gate:0 access".to_owned();
+        assert_eq!(places(&report).contains(&task), is_named, "{report}");
         assert!(
             report
                 .to_string()
-                .contains("setup: cloudfunctions/setup/index.js:1 → false"),
-            "{report}"
+                .contains("Users cannot call directly: wipe")
         );
     }
+}
+
+#[test]
+fn a_function_that_serves_http_gets_a_task_for_its_path_and_no_offer_to_close_it() {
+    let page = "wx.request({ url: `https://old.service.tcloudbase.com/login?code=${code}` })
+        wx.request({ url: 'https://old-1.ap-shanghai.app.tcloudbase.com/v1/unknown/' })";
+    let code = "exports.main = (event) => event.queryStringParameters.code";
+    let project = Project::with(&[
+        INIT,
+        ("a.js", page),
+        ("cloudfunctions/hook/index.js", code),
+        ("cloudfunctions/login/index.js", code),
+    ]);
+    let routes = |report: Report| {
+        let found = report.findings.into_iter().filter(|it| it.kind == "route");
+        Vec::from_iter(found.filter_map(|it| it.name))
+    };
+    let report = project.migrate();
+    assert!(report.to_string().contains("login: a.js:1 → \"/login\" ["));
+    let ids = Vec::from_iter(report.edits.iter().map(|it| it.edit.id()));
+    assert_eq!(ids.len(), 1);
+    assert_eq!(routes(report), ["login", "/v1/unknown", "hook"]);
+    let left = project.apply(&ids).unwrap();
+    assert_eq!(left.settings["policy"]["invoke.login"], "true");
+    assert_eq!(routes(left), ["/v1/unknown", "hook"]);
 }
 
 #[test]
@@ -276,6 +302,7 @@ fn an_open_function_that_pays_without_reading_its_caller_is_reported() {
                 ("a.js", "wx.cloud.callFunction({ name: 'f' })"),
                 ("cloudfunctions/f/index.js", code),
                 ("cloudfunctions/inner/index.js", refund),
+                ("yunbase.json", r#"{"policy": {"invoke.inner": false}}"#),
             ];
             places(&migrate(&files).1)
         };

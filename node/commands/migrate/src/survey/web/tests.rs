@@ -1,6 +1,6 @@
 //! Tests of the advice for projects with a web part.
 
-use crate::report::{Finding, Report, Task};
+use crate::report::{Finding, Report};
 use crate::testing::{Project, folder};
 
 const START: &str = "import sdk from '@cloudbase/js-sdk'; const app = sdk.init({ env: 'old' }), db = app.database();";
@@ -40,7 +40,7 @@ fn lines(project: &Project, kind: &str) -> Vec<usize> {
 }
 
 #[test]
-fn queries_that_the_rule_for_an_admin_refuses_are_named() {
+fn queries_that_a_rule_for_an_admin_refuses_are_named() {
     let page = "const loans = db.collection('loans'); loans.add({ data: {} })
         loans.orderBy('due', 'asc').get()
         loans.where({ late: true }).count()
@@ -54,10 +54,6 @@ fn queries_that_the_rule_for_an_admin_refuses_are_named() {
         "db.collection('loans').get(); db.collection('books').add({})",
         "",
     );
-    // The install call becomes the first line.
-    assert_eq!(lines(&project, "query"), [3, 4]);
-    let text = project.migrate().to_string();
-    assert!(text.contains(".where({ _openid: '{openid}' })") && !text.contains("no code adds"));
     for (rules, count) in [
         (
             r#"{"read": "auth.uid in ['a'] || doc._openid == auth.openid", "create": true}"#,
@@ -76,16 +72,9 @@ fn queries_that_the_rule_for_an_admin_refuses_are_named() {
 }
 
 #[test]
-fn the_writes_of_an_admin_are_named_before_and_after_a_suggestion_is_taken() {
+fn the_writes_of_an_admin_are_named_once_the_collection_has_rules() {
     let admin = "db.collection('books').get()\ndb.collection('books').add({ title })";
     let project = shop("db.collection('books').get()", admin, "");
-    let report = project.migrate();
-    let refused = report.without_rules[0].refused.iter();
-    assert!(
-        refused
-            .map(|it| (&*it.file, it.line))
-            .eq([("src/admin.js", 2)])
-    );
     for (rules, expected) in [
         (r#""ADMINWRITE""#, &[2][..]),
         (r#""PRIVATE""#, &[1]),
@@ -105,7 +94,7 @@ fn the_code_of_a_server_is_no_page() {
     let mongo = format!("require('mongodb'); {read}");
     let site = format!("{START} app.callFunction({{ name: 'desk' }});");
     let express = "import express from 'express'; import './store.js'";
-    for (page, server, store, is_closed) in [
+    for (page, server, store, is_for_servers) in [
         ("", "require('./store.js')", &*mongo, true),
         (
             "",
@@ -130,12 +119,12 @@ fn the_code_of_a_server_is_no_page() {
         ]));
         assert_eq!(
             lines(&project, "collection").is_empty(),
-            is_closed,
+            is_for_servers,
             "{page} {server}"
         );
         assert_eq!(
-            project.read("yunbase.json").contains("ADMINONLY"),
-            is_closed,
+            project.migrate().without_rules.is_empty(),
+            is_for_servers,
             "{page} {server}"
         );
     }
@@ -153,28 +142,6 @@ fn the_advised_invoke_rule_admits_phones_only_if_they_call() {
                 !page.is_empty()
             );
         }
-    }
-}
-
-#[test]
-fn personal_documents_get_no_advice_for_admins() {
-    for (code, task) in [
-        ("notes.add({}); notes.where({ userId }).get()", Task::Check),
-        (
-            "notes.add({}); notes.get(); app.auth.signInWithOtp({})",
-            Task::Check,
-        ),
-        ("notes.add({}); notes.get()", Task::EditProjectFile),
-        (
-            "notes.get(); app.auth.signInWithOtp({})",
-            Task::EditProjectFile,
-        ),
-    ] {
-        let code = format!("{START} const notes = db.collection('notes'); {code}");
-        let report = Project(folder(&[("package.json", "{}"), ("a.js", &code)])).migrate();
-        let finding = found(&report, "collection")[0];
-        assert_eq!(finding.task, task, "{code}");
-        assert_eq!(finding.message.contains("UID"), task != Task::Check);
     }
 }
 

@@ -1,8 +1,9 @@
 //! Tests of the check of rules against the requests of pages.
 
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::Verdict::{self, Admitted, Closed, Limited, Refused, Sometimes, Unknown};
+use crate::presets::MODES;
 use crate::testing::{Project, places};
 
 const START: &str = "const db = wx.cloud.database(), _ = db.command;";
@@ -15,22 +16,32 @@ fn project(page: &str, function: &str) -> Project {
     ])
 }
 
-/// For each collection, the suggested rules and the lines that are named.
-fn advice(page: &str, function: &str) -> Vec<(Value, Vec<(usize, Verdict)>)> {
-    let collections = project(page, function).migrate().without_rules.into_iter();
-    let advice = collections.map(|collection| {
+/// For each collection, the lines that may fail while it has no rules.
+fn limits(page: &str) -> Vec<Vec<(usize, Verdict)>> {
+    let collections = project(page, "").migrate().without_rules.into_iter();
+    let limits = collections.map(|collection| {
         let named = collection.refused.into_iter().map(|named| {
             let mut verdicts = [Limited, Unknown, Sometimes, Refused, Closed].into_iter();
-            (
-                named.line,
-                verdicts
-                    .find(|it| it.reason().as_ref() == Some(&named.reason))
-                    .unwrap(),
-            )
+            let verdict = verdicts.find(|it| it.reason().as_ref() == Some(&named.reason));
+            (named.line, verdict.unwrap())
         });
-        (collection.rules.unwrap_or_default(), named.collect())
+        named.collect()
     });
-    advice.collect()
+    limits.collect()
+}
+
+/// The findings after the owner has chosen `mode` for the only collection, for which nothing may be recommended.
+fn after_choosing(mode: &str, page: &str, function: &str) -> Vec<String> {
+    let project = project(page, function);
+    let mut offers = project.migrate().edits;
+    assert!(offers.iter().all(|it| !it.recommended));
+    offers.retain(|it| it.edit.path[0] == "collections");
+    assert!(offers.iter().map(|it| it.edit.value()).eq(MODES));
+    offers.retain(|it| it.edit.value() == mode);
+    let mut report = project.apply(&[offers[0].edit.id()]).unwrap();
+    assert!(report.without_rules.is_empty());
+    report.findings.retain(|it| it.kind == "query");
+    places(&report)
 }
 
 /// Checks what is reported for each line of code, in which `c` is a collection with this rule.
@@ -60,148 +71,34 @@ fn assert_reported(rule: &str, lines: &[(&str, Verdict)]) {
 }
 
 #[test]
-fn no_suggestion_keeps_an_order_from_being_marked_as_paid() {
-    let shop = |field: &str, paid: &str| {
-        let page = format!(
-            "const c = db.collection('orders'); c.add({{ data: {{ {field}: openid, no }} }})
-            c.where({{ {field}: openid }}).get()
-            {paid}"
-        );
-        advice(&page, "").remove(0)
-    };
-    let (find, update) = (
-        "c.where({ no }).get()",
-        "c.where({ no }).update({ data: { paid: true } })",
-    );
-    assert_eq!(shop("openid", ""), (json!("PRIVATE"), vec![]));
-    assert_eq!(
-        shop("openid", update),
-        (json!("PRIVATE"), vec![(3, Limited)])
-    );
-    assert_eq!(shop("openid", find), (Value::Null, vec![(3, Limited)]));
-    assert!(shop("buyer", "").0.is_object());
-    for paid in [find, update] {
-        assert_eq!(
-            shop("buyer", paid),
-            (Value::Null, vec![(2, Limited), (3, Limited)])
-        );
+fn a_list_by_a_field_named_openid_gets_no_custom_rule() {
+    let page = "const c = db.collection('addresses')
+        Page({ save(form) { c.add({ data: form }) }, list(openid) { c.where({ openid }).get() }, onShow() { this.list() } })";
+    assert_eq!(after_choosing("PRIVATE", page, ""), [""; 0]);
+}
+
+#[test]
+fn no_preset_is_suggested_for_likes_and_the_chosen_one_is_checked() {
+    let page = "\ndb.collection('posts').doc(id).update({ data: { likes: _.inc(1) } })";
+    let function = "exports.main = () => db.collection('posts').get()";
+    assert_eq!(limits(page), [[(2, Limited)]]);
+    for mode in ["READONLY", "ADMINWRITE", "ADMINONLY"] {
+        assert_eq!(after_choosing(mode, page, function), ["a.js:2 query"]);
     }
 }
 
 #[test]
-fn a_write_that_a_suggestion_refuses_is_named() {
-    let page = "db.collection('goods').get(); db.collection('orders').where({ openid }).get()
-        db.collection('goods').doc(id).update({ data: { stock: _.inc(-1) } })
-        db.collection('orders').where({ no }).remove()";
-    let expected = [
-        (json!("ADMINWRITE"), vec![(2, Closed)]),
-        (
-            json!({ "read": BY_OPENID, "write": false }),
-            vec![(3, Closed)],
-        ),
-    ];
-    assert_eq!(
-        advice(page, "db.collection('orders').add({ data: { openid } })"),
-        expected
-    );
-}
-
-#[test]
-fn a_write_that_may_skip_the_document_of_another_user_is_named() {
-    let page = "const c = db.collection('posts'); c.add({ data })
-        c.doc(id).update({ data: { likes: _.inc(1) } })";
-    assert_eq!(advice(page, ""), [(json!("PRIVATE"), vec![(2, Limited)])]);
-    let project = project(page, "");
-    project.write(
-        "yunbase.json",
-        r#"{"collections": {"posts": {"rules": "READONLY"}}}"#,
-    );
-    assert!(places(&project.migrate()).contains(&"a.js:2 query".to_owned()));
-}
-
-#[test]
-fn a_read_that_may_need_the_documents_of_others_leaves_the_choice_to_the_owner() {
+fn a_read_that_may_need_the_documents_of_others_is_named() {
     for (read, verdict) in [
         ("c.orderBy('at', 'desc').watch({})", Limited),
         ("c.where({ _openid: _.in(friends) }).get()", Limited),
-        (
-            "const by = (id) => c.where({ _openid: id }).get(); by(openid); by(post._openid)",
-            Limited,
-        ),
-        (
-            "c.where({ _openid: event.target.dataset.openid }).get()",
-            Limited,
-        ),
         ("other.lookup({ from: 'posts' }).end()", Limited),
         ("c.where(JSON.parse(text)).get()", Unknown),
     ] {
         let page = format!(
             "const c = db.collection('posts'); c.add({{ data }}); c.where({{ _openid }}).get()\n{read}"
         );
-        assert_eq!(
-            advice(&page, ""),
-            [(Value::Null, vec![(2, verdict)])],
-            "{read}"
-        );
-        let mut offers = project(&page, "").migrate().edits;
-        offers.retain(|it| it.edit.name() == "posts");
-        assert!(offers.iter().map(|it| it.recommended).eq([false; 2]));
-    }
-}
-
-#[test]
-fn no_edit_is_offered_that_publishes_a_password_or_hides_it_from_its_check() {
-    for read in ["c.get()", "c.doc('lock').get()"] {
-        let page =
-            format!("const c = db.collection('c'); c.add({{ data: {{ password }} }}); {read}");
-        let report = project(&page, "").migrate();
-        assert!(
-            report.edits.iter().all(|it| it.edit.name() != "c"),
-            "{read}"
-        );
-        assert!(report.without_rules[0].reason.contains("lets everybody in"));
-    }
-}
-
-#[test]
-fn an_openid_from_the_parameters_of_a_page_may_be_that_of_another_user() {
-    let rules = |code: &str| {
-        let page = format!("const c = db.collection('posts'), by = (_openid, tag) => c.where({{ _openid, tag }}).get()
-            c.add({{ data }}); {code}");
-        advice(&page, "").remove(0).0
-    };
-    for code in [
-        "Page({ onLoad(options) { by(options.openid) } })",
-        "Page({ onLoad: function ({ id }) { by(id || getApp().globalData.openid) } })",
-        "Page({ data: {}, onLoad(o) { this.setData({ openid: o.id }) }, onShow() { by(this.data.openid) } })",
-        "Page({ onLoad(o) { by(JSON.parse(decodeURIComponent(o.author)).openid) } })",
-        "Page({ onShow() { by(this.options.openid) } })",
-        "onLoad((o) => by(o.openid))",
-        "by(useRouter().params.openid)",
-        "by(wx.getLaunchOptionsSync().query.inviter)",
-    ] {
-        assert_eq!(rules(code), Value::Null, "{code}");
-    }
-    for code in [
-        "Page({ onLoad(options) { by(getApp().globalData.openid, options.tag) } })",
-        "const list = (options) => by(options.openid); list({ openid })",
-    ] {
-        assert_eq!(rules(code), "PRIVATE", "{code}");
-    }
-}
-
-#[test]
-fn a_field_names_its_user_only_if_it_is_seen_to_hold_an_openid() {
-    for (compared, stored, is_suggested) in [
-        ("me", "OPENID", true),
-        ("me", "event.id", false),
-        ("account._id", "row._id", false),
-        ("account._id", "row._id || OPENID", false),
-    ] {
-        let page = format!("db.collection('c').where({{ userId: {compared} }}).get()");
-        let function = format!("db.collection('c').add({{ data: {{ userId: {stored} }} }})");
-        let (rules, _) = advice(&page, &function).remove(0);
-        assert_eq!(!rules.is_null(), is_suggested, "{compared} {stored}");
+        assert_eq!(limits(&page), [[(2, verdict)]], "{read}");
     }
 }
 
@@ -262,28 +159,23 @@ fn a_filter_counts_only_for_the_name_that_is_passed_with_it() {
         (model, "const NAME = new Model('NAME'); NAME.find(FILTER)"),
         (&subclasses, "new NAME().find(FILTER)"),
     ] {
-        let calls = [("goods", "{ sale: 1 }"), ("orders", "{ openid }")]
+        let calls = [("goods", "{ sale: 1 }"), ("orders", "{ _openid }")]
             .map(|(name, filter)| call.replace("NAME", name).replace("FILTER", filter));
-        let expected = [
-            json!("ADMINWRITE"),
-            json!({ "read": BY_OPENID, "write": false }),
-        ];
         let page = format!("{helper};\n{}", calls.join(";\n"));
-        assert_eq!(advice(&page, ""), expected.map(|it| (it, vec![])), "{page}");
+        let verdicts = limits(&page)
+            .into_iter()
+            .map(|it| Vec::from_iter(it.into_iter().map(|it| it.1)));
+        assert!(verdicts.eq([vec![Limited], vec![]]), "{page}");
     }
 }
 
 #[test]
-fn nothing_is_suggested_if_names_and_filters_cannot_be_paired() {
+fn nothing_is_checked_if_names_and_filters_cannot_be_paired() {
     for page in [
         "for (const [n, w] of [['goods', { sale: 1 }], ['orders', { openid }]]) db.collection(n).where(w).get()",
         "let n; const use = (it) => { n = it }; use('goods'); use('orders'); db.collection(n).where({ openid }).get()",
     ] {
-        assert_eq!(
-            advice(page, ""),
-            vec![(Value::Null, vec![(1, Unknown)]); 2],
-            "{page}"
-        );
+        assert_eq!(limits(page), [[(1, Unknown)]; 2], "{page}");
     }
 }
 
