@@ -169,7 +169,7 @@ test('settings go to yunbase.json and variables to the cluster, and later change
   assert.ok(!vendor.requests.some(({ action }) => action === 'DescribeSecurityRule'));
   assert.match(found.functions, /the project lacks gone/);
   assert.match(found['collection posts'], /file URLs of the vendor remain in 1 of the documents/);
-  assert.deepEqual(steps, ['appSecret', 'deploy']);
+  assert.deepEqual(steps, ['appSecret', 'deploy', 'doctor']);
   assert.deepEqual(shop.json('rules', 'get', '_sys.files'), { mode: 'ADMINONLY' });
   for (const secret of ['hush-8f3k', vendor.secret]) assert.ok(!(printed + JSON.stringify(shop.contents())).includes(secret));
 
