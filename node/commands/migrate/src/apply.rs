@@ -1,18 +1,14 @@
 //! Makes the edits of `yunbase.json` that the owner has chosen, with `--apply` or at a terminal, all of them or none.
 
-use serde_json::Value;
 use yunbase_cli::exit::Exit;
 use yunbase_cli::failure::CliError;
 use yunbase_cli::language::{Language, Text};
+use yunbase_cli::project_edit::{self, is_applied};
 use yunbase_cli::text;
 
 use crate::export::Export;
-use crate::project_file;
 use crate::report::{Edit, Report};
 use crate::tree::Tree;
-
-/// The length of the longest path of an edit, `functions.NAME.envVariables.VARIABLE`.
-const PATH_MAX: usize = 4;
 
 /// Runs `plan`, and again with the edits that `choose` returns, so that the report shows only what is left.
 pub(crate) fn plan_with(
@@ -28,7 +24,7 @@ pub(crate) fn plan_with(
     let mut text = tree.current(&report.project_file)?.unwrap_or_default();
     for edit in &edits {
         let path: Vec<&str> = edit.path.iter().map(String::as_str).collect();
-        text = project_file::set(&text, &path, Some(&edit.value())).ok_or_else(|| {
+        text = project_edit::set(&text, &path, Some(&edit.value())).ok_or_else(|| {
             let (file, member) = (tree.display(&report.project_file), path.join("."));
             refusal(
                 Exit::Failed,
@@ -108,15 +104,6 @@ fn unknown(id: &str, report: &Report) -> CliError {
             ),
         ),
     }
-}
-
-/// Whether `value`, which is at `path` in the project file, contains the result of the edit `id`.
-fn is_applied(id: &str, path: &[&str], value: &Value) -> bool {
-    let members = value.as_object().filter(|_| path.len() < PATH_MAX);
-    members.into_iter().flatten().any(|(name, value)| {
-        let path = [path, &[name.as_str()]].concat();
-        Edit::new(&path, value).id() == id || is_applied(id, &path, value)
-    })
 }
 
 #[cfg(test)]

@@ -2,10 +2,10 @@
 
 use yunbase_cli::failure::CliError;
 use yunbase_cli::output::shell;
+use yunbase_cli::project_edit;
 
 use crate::install::Options;
 use crate::layout::{Layout, PROJECT_CONFIG};
-use crate::project_file;
 use crate::server::ServerUrl;
 use crate::tree::{Tree, child, relative};
 
@@ -44,7 +44,7 @@ pub(crate) fn stage(tree: &mut Tree, layout: &Layout, options: &Options) -> Resu
     } else {
         format!("{own} && {deploy}")
     };
-    let changed = project_file::set(&text, &["scripts", "beforeUpload"], Some(&command.into()));
+    let changed = project_edit::set(&text, &["scripts", "beforeUpload"], Some(&command.into()));
     let changed =
         changed.ok_or_else(|| refused("must be an object in which `scripts` is an object"))?;
     tree.stage(&path, changed)

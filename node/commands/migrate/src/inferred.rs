@@ -8,7 +8,7 @@ use yunbase_base::call::is_system;
 use yunbase_base::functions::paths::bare;
 use yunbase_base::functions::server::BOOTSTRAP;
 use yunbase_cli::failure::CliError;
-use yunbase_cli::text;
+use yunbase_cli::{project_edit, text};
 use yunbase_project::deploy::outline::{USUAL_ROOTS, is_function_name};
 
 use crate::cloudbaserc::{self, items};
@@ -44,7 +44,7 @@ fn add(tree: &mut Tree, layout: &Layout, member: &[&str], value: &Value) -> Resu
         return Ok(());
     }
     let text = tree.current(&path)?.unwrap_or_default();
-    project_file::set(&text, member, Some(value)).map_or(Ok(()), |text| tree.stage(&path, text))
+    project_edit::set(&text, member, Some(value)).map_or(Ok(()), |text| tree.stage(&path, text))
 }
 
 /// Like [`add`], for a member that can make requests fail.

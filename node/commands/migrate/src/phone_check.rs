@@ -7,11 +7,12 @@ mod remove;
 use jsonc_parser::cst::CstObject;
 use serde_json::Value;
 use yunbase_cli::failure::CliError;
+use yunbase_cli::project_edit::{self, input};
 use yunbase_cli::text;
 
 use crate::install::{foreign, stage_copy};
 use crate::layout::{Kind, Layout, PROJECT_CONFIG};
-use crate::project_file::{self, input};
+use crate::project_file;
 use crate::report::Step;
 use crate::tree::{Tree, child, file_name, is_within, parent};
 pub(crate) use remove::remove;
@@ -182,7 +183,7 @@ fn edit(
     change: impl FnOnce(CstObject) -> Option<()>,
 ) -> Result<(), CliError> {
     let text = tree.current(path)?.unwrap_or_default();
-    let changed = project_file::edit(&text, change).ok_or_else(|| {
+    let changed = project_edit::edit(&text, change).ok_or_else(|| {
         CliError::failed(format!(
             "`{member}` in {} is missing or has the wrong type; correct it and run the command again",
             tree.display(path)

@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 use yunbase_base::policy::INVOKE_DEFAULT;
 use yunbase_cli::environment::Environment;
 use yunbase_cli::failure::CliError;
+use yunbase_cli::project_edit;
 use yunbase_pull::{Edit, Project, Pull, PullArgs};
 
 use crate::export::Export;
@@ -88,7 +89,7 @@ fn edited(tree: &Tree, path: &str, edits: Vec<Edit>) -> Result<String, CliError>
     let mut text = tree.current(path)?.unwrap_or_default();
     for edit in edits {
         let member: Vec<&str> = edit.path.iter().map(String::as_str).collect();
-        text = project_file::set(&text, &member, edit.value.as_ref()).ok_or_else(|| {
+        text = project_edit::set(&text, &member, edit.value.as_ref()).ok_or_else(|| {
             let (file, member) = (tree.display(path), member.join("."));
             CliError::failed(format!(
                 "cannot set `{member}` in {file}: something that contains it is not an object"

@@ -46,17 +46,9 @@ impl Edit {
         }
     }
 
-    /// The name and a hash of the whole edit. Unlike a position in the list, it cannot come to mean another edit.
     pub(crate) fn id(&self) -> String {
-        let content = format!("{}\n{}", self.path.join("\n"), self.json);
-        // FNV-1a, which is the same in every build.
-        let hash = content.bytes().fold(0x811c_9dc5_u32, |hash, byte| {
-            (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193)
-        });
-        let name = self
-            .name()
-            .replace(|c: char| !c.is_ascii_alphanumeric(), "_");
-        format!("{name}-{:06x}", (hash >> 24) ^ (hash & 0xff_ffff))
+        let path = Vec::from_iter(self.path.iter().map(String::as_str));
+        yunbase_cli::project_edit::id(&path, &self.value())
     }
 }
 
