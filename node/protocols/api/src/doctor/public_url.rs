@@ -72,7 +72,7 @@ async fn issues(url: &str) -> io::Result<Vec<Issue>> {
         issues.push(Issue::new(
             "proxy_host",
             "the proxy changes the Host header, so signed requests fail",
-            "set `proxy_set_header Host $http_host;` in nginx; in Baota, set the reverse proxy's sent domain to $http_host",
+            "in nginx, set `proxy_set_header Host $host;` on port 443, and `proxy_set_header Host $http_host;` on other ports; in Baota, set the reverse proxy's sent domain to that variable",
         ));
     }
     // A node that is at its limit of sockets answers 503.
