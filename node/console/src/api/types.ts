@@ -2286,6 +2286,8 @@ export interface ListRefusalsResponse {
   omitted: number;
   /** Nodes that did not respond. Their refusals are missing. */
   silentNodes: number[];
+  /** Only on a development cluster. */
+  app?: RunningApp | undefined;
 }
 
 export interface ListRefusedPayNoticesResponse {
@@ -2504,6 +2506,37 @@ export type NoteMovementRequestMovement = 'UNKNOWN' | 'IMPORT' | 'EXPORT' | 'DEL
 
 export type NoteMovementResponse = Record<string, never>;
 
+export interface NotedCollection {
+  /** `_sys.files` for files. */
+  name: string;
+  /** Whether a request failed. Otherwise only lists lacked documents, which may be intended. */
+  isFinding: boolean;
+  /** At most 20; those that failed come first. */
+  requests: NotedRequest[];
+  /** The current rules. */
+  current?: RulesOutcome | undefined;
+  /** The four presets. If none of them serves the requests, also custom rules that would, where the node can tell. */
+  alternatives: RulesOutcome[];
+}
+
+/** Requests that differ only in their values and their users. */
+export interface NotedRequest {
+  /** `get`, `count`, `aggregate`, `watch`, `add`, `set`, `update` or `remove`; for files `download`, `upload`, `replace` or `delete`. */
+  operation: string;
+  /** The query as JSON, with `?` for each value. Empty if there is none. */
+  form: string;
+  /** Whether the callers were not signed in. */
+  isVisitor: boolean;
+  /** Whether one matched a document of another user. */
+  matchesOthers: boolean;
+  /** Whether one matched a document that belongs to no user, such as one that a function has added. */
+  matchesUnowned: boolean;
+  count: number;
+  lastAtMs: number;
+  /** The message with which custom rules refused one. */
+  reason: string;
+}
+
 export interface OpenApiMethod {
   /** What follows `cloud.openapi.`, such as `subscribeMessage.send`. */
   name: string;
@@ -2709,6 +2742,13 @@ export interface PolicySetting {
   overridden: boolean;
 }
 
+/** Sets one member of `yunbase.json`. */
+export interface ProjectEdit {
+  /** The names that lead to the member. */
+  path: string[];
+  json: string;
+}
+
 export interface ProtectionStatus {
   /** Files, network, processes, memory, processor, system calls. */
   name: string;
@@ -2899,9 +2939,9 @@ export interface RefreshRequest {
 
 /** Requests that were refused for the same reason. Anybody can cause one, so never apply its fix automatically. */
 export interface Refusal {
-  /** As in `Span`. */
+  /** As in `Span`. On a development cluster also `repair_function`, `add_function_path` and `add_site_path`. */
   fix: string;
-  /** The collection, function or host. Empty for missing collections and functions with long names or unusual characters. */
+  /** The collection, function, host or path. Empty for missing collections and functions with long names or unusual characters. */
   subject: string;
   /** The start of the error message. Empty for missing collections and functions. */
   reason: string;
@@ -2911,6 +2951,8 @@ export interface Refusal {
   lastAtMs: number;
   /** One of the requests. Empty if its id has unusual characters. */
   requestId: string;
+  /** Only on a development cluster, and only if the fix is in the project file. */
+  edits: ProjectEdit[];
 }
 
 export interface RefusedPayNotice {
@@ -3314,7 +3356,7 @@ export interface RollbackDifference {
 export interface RollbackFunctionRequest {
   env?: string | undefined;
   name?: string | undefined;
-  /** 0 = the version before the live one. */
+  /** 0 = the version that the live one replaced. */
   number?: number | undefined;
 }
 
@@ -3338,7 +3380,7 @@ export interface RollbackPlan {
 
 export interface RollbackSiteRequest {
   env?: string | undefined;
-  /** 0 = the version before the live one. */
+  /** 0 = the version that the live one replaced. */
   number?: number | undefined;
 }
 
@@ -3364,6 +3406,21 @@ export interface RulePart {
   value?: BsonDocument | undefined;
   /** Why it has no value. */
   problem: string;
+}
+
+/** What the requests of a collection get under some rules. */
+export interface RulesOutcome {
+  /** `READONLY`, `PRIVATE`, `ADMINWRITE`, `ADMINONLY` or `CUSTOM`. */
+  mode: string;
+  /**
+   * One for each request: `served`; `filtered`, if some of its matches are hidden; `missed`, if the document that it names by id, or
+   * all that it would write, is hidden; `refused`; or `untried`, if custom rules have changed since.
+   */
+  outcomes: string[];
+  /** Only if these rules fail no request and improve on the current ones. */
+  edit?: ProjectEdit | undefined;
+  /** For proposed custom rules: the actions that they open to every user, on every document. */
+  opened: string[];
 }
 
 export interface RunRestoreRequest {
@@ -3411,6 +3468,23 @@ export interface RunScriptResponse {
   changed: number;
   /** The ids of new documents, each in Extended JSON. */
   ids: string[];
+}
+
+/** What end users have asked of a development cluster within the last day. */
+export interface RunningApp {
+  /** The collections whose rules refused a request or hid documents from it. Those with findings come first. */
+  collections: NotedCollection[];
+  /** The collections that neither a user nor a function has used. */
+  untriedCollections: string[];
+  /** The functions that have not run. */
+  untriedFunctions: string[];
+  /** The collections whose custom rules have changed since a request that they decide. */
+  changedCollections: string[];
+  /** The collections and functions that exactly one user has used. */
+  oneUserCollections: string[];
+  oneUserFunctions: string[];
+  /** Whether there were more requests than the nodes note. */
+  isIncomplete: boolean;
 }
 
 export interface SaveFormRowRequest {
@@ -4745,7 +4819,10 @@ export interface Methods {
   'Payments/AcknowledgePayRefusal': { request: PayItemRequest; answer: PayItemResponse };
   /** Returns a page of the notices that were accepted by their function or discarded in the last seven days, ordered by id. */
   'Payments/ListFinishedPayNotices': { request: PayPageRequest; answer: ListFinishedPayNoticesResponse };
-  /** Delivers a finished notice again, for example after a restore has undone its effect. */
+  /**
+   * Delivers a finished notice again, for example after a restore has undone its effect. The id `undone` selects all such notices.
+   * Unlike `Wechat/RetryPayNotice`, it also does so if only one collection was restored.
+   */
   'Payments/RedeliverPayNotice': { request: PayItemRequest; answer: PayItemResponse };
   /** Returns a page of the orders and refunds whose outcome is not known yet, ordered by id. */
   'Payments/ListPayOrders': { request: PayPageRequest; answer: ListPayOrdersResponse };
@@ -4857,7 +4934,10 @@ export interface Methods {
   'Traces/GetTrace': { request: GetTraceRequest; answer: Trace };
   /** Returns the latest failed requests and function calls, newest first. */
   'Traces/ListFailedRequests': { request: ListFailedRequestsRequest; answer: ListFailedRequestsResponse };
-  /** Returns what the nodes have refused within the last day, grouped, without what has been fixed since. */
+  /**
+   * Returns what the nodes have refused within the last day, grouped, without what has been fixed since. A development
+   * cluster also returns what else did not work, and the edits of `yunbase.json` that would fix it.
+   */
   'Traces/ListRefusals': { request: ListRefusalsRequest; answer: ListRefusalsResponse };
   /** Runs one statement such as `db.collection("orders").where({paid: false}).get()`. The text is parsed and never executed. */
   'Trials/RunScript': { request: RunScriptRequest; answer: RunScriptResponse };

@@ -16,6 +16,7 @@ test('the doctor leads to the policy, and the production preset clears its findi
   const { env, policy } = await openEnvironment();
   await signIn(page);
   await page.goto(`${cluster?.env}/doctor`);
+  await page.getByRole('button', { name: 'Show them' }).click();
   const findings = page.locator('section', { has: page.getByRole('heading', { name: `Environment ${env}` }) });
   const anonymous = findings.getByRole('listitem').filter({ hasText: 'Anybody can sign in anonymously' });
   await expect(anonymous).toContainText(`sign_in.anonymous=true --env ${env}`);
@@ -35,6 +36,7 @@ test('the doctor leads to the policy, and the production preset clears its findi
   expect((await policy()).preset).toBe('production');
 
   await page.getByRole('link', { name: 'Doctor' }).click();
+  await page.getByRole('button', { name: 'Show them' }).click();
   await expect(page.getByText('Anybody can sign in as any development user').first()).toBeVisible();
   await expect(findings).toHaveCount(0);
 });

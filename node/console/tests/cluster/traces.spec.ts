@@ -206,20 +206,23 @@ test('the home page lists a refusal in Chinese until it is fixed or hidden', asy
   await prefer(page, { language: 'zh' });
   await signIn(page);
   await page.goto(`${env}/home`);
-  const list = page.locator('section', { has: page.getByRole('heading', { name: '被拒绝的请求' }) });
+  const list = page.locator('section', { has: page.getByRole('heading', { name: '未成功的请求' }) });
   await list.getByRole('button', { name: '隐藏' }).click();
   await expect(list).toHaveCount(0);
 
   await read(collection);
   await read(HOSTILE);
   await page.reload();
-  await expect(list.getByRole('listitem')).toContainText([
-    '异常的名称',
-    new RegExp(`2 次.*请保持关闭.*yunbase rules set ${collection} MODE`),
-  ]);
+  await expect(list.getByRole('listitem')).toContainText(['异常的名称']);
+  const cells = list.getByRole('region', { name: collection }).getByRole('cell');
+  await expect(cells).toHaveText([/get \{\}.*2 次/, '被拒绝', '被拒绝', '正常', '正常', '正常']);
+  await expect(list).toContainText(
+    new RegExp(`所有用户可读，不可写。.*collections.${collection}.rules = "ADMINWRITE".*请保持关闭`),
+  );
   await expect(list.getByRole('link', { name: '修改安全规则' })).toHaveAttribute('href', new RegExp(`${collection}/rules$`));
   await expectAccessible(page);
   await call('Data/Execute', { env, setAccess: { collection, access: { mode: 'READONLY' } } });
   await page.reload();
   await expect(list.getByRole('listitem')).toHaveText([/异常的名称/]);
+  await expect(cells).toHaveCount(0);
 });

@@ -1,6 +1,7 @@
 import { globSync, readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import words from '@/i18n/en/doctor.json';
+import production from './production.json';
 
 const SOURCE = new URL('../../../../', import.meta.url);
 
@@ -10,5 +11,5 @@ test('every check that the server names has a text', () => {
     .flatMap((file) => [...readFileSync(new URL(file, SOURCE), 'utf8').matchAll(/(?:Issue|Lack)::new\(\s*"(\w+)"/g)])
     .map(([, check = '']) => check);
   expect(checks.length).toBeGreaterThan(20);
-  expect(checks.filter((check) => !Object.hasOwn(words.checks, check))).toEqual([]);
+  expect([...checks, ...production].filter((check) => !Object.hasOwn(words.checks, check))).toEqual([]);
 });

@@ -3,6 +3,7 @@ import type { Finding } from '@/api/types';
 import type { Target } from '@/app/place';
 // The checks whose problem has figures or a reason. `yunbase doctor` reads this list and the Chinese texts too.
 import DETAILED from './detailed.json';
+import PRODUCTION from './production.json';
 
 /** The collection whose rules are those of files. */
 const FILE_RULES = '_sys.files';
@@ -70,6 +71,12 @@ export function detailsOf({ check, problem, fix }: Finding): string | undefined 
   if (check === 'host_no_sandbox') return undefined;
   if (check.startsWith('host_') || check === 'open_files_low' || check === 'erasure_unfinished') return `${problem}; ${fix}`;
   return DETAILED.includes(check) ? problem : undefined;
+}
+
+/** On a development cluster, the findings that matter only in production; elsewhere none. */
+export function forProduction(findings: readonly Finding[]): Finding[] {
+  const isDevelopment = findings.some(({ check }) => check === 'development_cluster');
+  return findings.filter(({ check }) => isDevelopment && PRODUCTION.includes(check));
 }
 
 export interface Scope {

@@ -1,4 +1,5 @@
 import { CircleCheck, RotateCw, TriangleAlert } from 'lucide-react';
+import { useState } from 'react';
 import { useTranslation } from 'react-i18next';
 import { useCall } from '@/api/hooks';
 import type { Finding } from '@/api/types';
@@ -9,7 +10,7 @@ import { CopyAs } from '@/ui/Copy';
 import { EmptyState, ErrorNote } from '@/ui/notes';
 import { Skeleton } from '@/ui/Progress';
 import { Text } from '@/ui/Text';
-import { byScope, detailsOf, placeOfFix } from './checks';
+import { byScope, detailsOf, forProduction, placeOfFix } from './checks';
 import styles from './doctor.module.css';
 
 /** A node waits 20 seconds for a backup repository before it reports it. */
@@ -20,6 +21,8 @@ export default function DoctorPage() {
   const { t } = useTranslation('doctor');
   const { data, error, refetch, isFetching } = useCall('Doctor/Diagnose', {}, { staleMs: 0, timeoutMs: TIMEOUT_MS });
   const findings = error ? undefined : data?.findings;
+  const [showsAll, setShowsAll] = useState(false);
+  const folded = showsAll ? [] : forProduction(findings ?? []);
   return (
     <Page
       title={t('title')}
@@ -40,7 +43,7 @@ export default function DoctorPage() {
         </EmptyState>
       )}
       {findings && findings.length > 0 && <p>{t('found', { count: findings.length })}</p>}
-      {byScope(findings ?? []).map(({ env, node, findings: own }) => (
+      {byScope(findings?.filter((one) => !folded.includes(one)) ?? []).map(({ env, node, findings: own }) => (
         <Section key={`${node} ${env}`} title={env ? t('env', { env }) : node ? t('node', { node }) : t('cluster')}>
           <ul className={styles.findings}>
             {own.map((finding) => (
@@ -49,6 +52,14 @@ export default function DoctorPage() {
           </ul>
         </Section>
       ))}
+      {folded.length > 0 && (
+        <p>
+          {t('production', { shown: folded.length })}{' '}
+          <Button small onPress={() => setShowsAll(true)}>
+            {t('showAll')}
+          </Button>
+        </p>
+      )}
     </Page>
   );
 }

@@ -9,6 +9,7 @@ import { RelativeTime } from '@/ui/figures';
 import { useFormat } from '@/ui/format';
 import { Text } from '@/ui/Text';
 import styles from './Refusals.module.css';
+import { Collection, Coverage, Edit } from './RunningApp';
 
 /** A longer list starts folded, so that the rest of the page stays in view. */
 const UNFOLDED_MAX = 4;
@@ -17,13 +18,18 @@ interface RefusalsProps extends ListRefusalsResponse {
   onHide: () => void;
 }
 
-/** What the cluster has refused, grouped by fix. It only links to the pages where the owner decides. */
-export default function Refusals({ refusals, omitted, silentNodes, onHide }: RefusalsProps): ReactNode {
+/** What did not work, grouped by fix. It only links to the pages where the owner decides. */
+export default function Refusals({ refusals, omitted, silentNodes, app, onHide }: RefusalsProps): ReactNode {
   const { t, i18n } = useTranslation('fixes');
   const fixes = [...new Set(refusals.map(({ fix }) => fix))];
+  const noted = app?.collections ?? [];
+  const collections = (areFindings: boolean) =>
+    noted.filter(({ isFinding }) => isFinding === areFindings).map((one) => <Collection key={one.name} collection={one} />);
+  const isClean = !refusals.length && !noted.some(({ isFinding }) => isFinding);
+  const hasEdits = refusals.some(({ edits }) => edits?.length) || noted.some((one) => one.alternatives.some(({ edit }) => edit));
   return (
     <Section
-      title={t('title')}
+      title={t(app ? (isClean ? 'app.cleanTitle' : 'app.title') : 'title')}
       actions={
         <Button small onPress={onHide}>
           {t('hide')}
@@ -33,8 +39,9 @@ export default function Refusals({ refusals, omitted, silentNodes, onHide }: Ref
       <SilentNodes nodes={silentNodes} />
       <div className={styles.refusals}>
         <p>
-          {t('intro')} {omitted > 0 && t('more')}
+          {t(app ? (isClean ? 'app.clean' : 'app.intro') : 'intro')} {omitted > 0 && t('more')}
         </p>
+        {collections(true)}
         {fixes.map((fix) => {
           const group = refusals.filter((one) => one.fix === fix);
           return (
@@ -50,6 +57,9 @@ export default function Refusals({ refusals, omitted, silentNodes, onHide }: Ref
             </details>
           );
         })}
+        {collections(false)}
+        {app && <Coverage app={app} />}
+        {hasEdits && <p>{t('app.inProject')}</p>}
       </div>
     </Section>
   );
@@ -58,7 +68,7 @@ export default function Refusals({ refusals, omitted, silentNodes, onHide }: Ref
 function Item({ refusal }: { refusal: Refusal }) {
   const { t, i18n } = useTranslation('fixes');
   const format = useFormat();
-  const { subject, reason, caution, count, lastAtMs, requestId } = refusal;
+  const { subject, reason, caution, count, lastAtMs, requestId, edits } = refusal;
   return (
     <li>
       <div>
@@ -77,6 +87,10 @@ function Item({ refusal }: { refusal: Refusal }) {
         <p className={styles.caution}>{t(`caution.${caution as 'write'}`)}</p>
       )}
       {subject && <FixText span={refusal} />}
+      {/* An older node has no such list. */}
+      {edits?.map((edit) => (
+        <Edit key={edit.path.join()} edit={edit} />
+      ))}
     </li>
   );
 }

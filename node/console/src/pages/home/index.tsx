@@ -47,9 +47,9 @@ export default function HomePage() {
     <Page title={t('title')} actions={<CopyAs of={{ method: 'Cluster/Status', request: {} }} />}>
       <HealthBanner />
       <DiskNote />
+      <RefusalsSlot key={`refusals ${env}`} env={env} />
       <HostSlot />
       <Suspense>{isNew && <FirstSteps collections={collections ?? []} />}</Suspense>
-      <RefusalsSlot key={`refusals ${env}`} env={env} />
       <GoLiveSlot key={env} env={env} />
       <Section
         title={t('traffic')}

@@ -6,11 +6,15 @@ import { useAccess } from '@/app/access';
 import { notify } from '@/app/notify';
 import { Toolbar } from '@/app/Page';
 import { Button } from '@/ui/Button';
-import { Checkbox } from '@/ui/fields';
 import { FormDialog } from '@/ui/FormDialog';
+import { Checkbox } from '@/ui/fields';
 import { Text } from '@/ui/Text';
 
-const METHODS = { retry: 'Wechat/RetryPayNotice', repeat: 'Payments/RedeliverPayNotice', discard: 'Wechat/DiscardPayNotice' } as const;
+const METHODS = {
+  retry: 'Wechat/RetryPayNotice',
+  repeat: 'Payments/RedeliverPayNotice',
+  discard: 'Wechat/DiscardPayNotice',
+} as const;
 type Action = keyof typeof METHODS;
 
 /** Delivers or discards all notices that are held because of a restore. */
