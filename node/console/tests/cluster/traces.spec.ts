@@ -215,7 +215,7 @@ test('the home page lists a refusal in Chinese until it is fixed or hidden', asy
   await page.reload();
   await expect(list.getByRole('listitem')).toContainText(['异常的名称']);
   const cells = list.getByRole('region', { name: collection }).getByRole('cell');
-  await expect(cells).toHaveText([/get \{\}.*2 次/, '被拒绝', '被拒绝', '正常', '正常', '正常']);
+  await expect(cells).toHaveText([/get \{\}.*2 次/, '被拒绝', '被拒绝', '正常', '仅自己的', '正常']);
   await expect(list).toContainText(
     new RegExp(`所有用户可读，不可写。.*collections.${collection}.rules = "ADMINWRITE".*请保持关闭`),
   );
