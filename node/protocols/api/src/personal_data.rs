@@ -155,12 +155,13 @@ impl PersonalDataService {
     }
 
     /// The collections that have documents of the person, with their number, and the other documents that name the
-    /// person. Fails if nothing is known of the person.
+    /// person. Fails if nothing is known of the person. An erasure `counts_history`, which an export leaves out.
     async fn survey(
         &self,
         scope: &Scope,
         id: &str,
         person: &Person,
+        counts_history: bool,
     ) -> Result<(Vec<(Holding, u64)>, Vec<proto::UserMentions>), Status> {
         let failed = |failure| status_of(failure, &scope.request_id);
         let (erasure, mut found) = (&person.erasure, Vec::new());
@@ -188,7 +189,7 @@ impl PersonalDataService {
             |(holding, _): &(Holding, u64)| matches!(holding.treatment, Treatment::Retain(_));
         let is_mentioned = mentions.iter().any(|one| one.documents > 0);
         if erasure.id.is_empty() && found.iter().all(is_retained) && !is_mentioned {
-            let has_history = self.map.lifecycle().level() >= history::LEVEL;
+            let has_history = counts_history && self.map.lifecycle().level() >= history::LEVEL;
             for holding in holdings.iter().filter(|_| has_history) {
                 let is_known = erasure.is_in_history(&self.documents, holding).await;
                 if is_known.map_err(failed)? {
@@ -360,7 +361,7 @@ impl PersonalData for PersonalDataService {
         if after.is_empty() {
             // An export has the documents that an unfinished erasure would keep, too.
             person.erasure.keep.clear();
-            (_, mentions) = self.survey(&call.scope, user, &person).await?;
+            (_, mentions) = self.survey(&call.scope, user, &person, false).await?;
             call.audit(person.act("user.export")).await;
         } else {
             cursor = bson::deserialize_from_slice(after).map_err(|_| {
@@ -396,7 +397,7 @@ impl PersonalData for PersonalDataService {
         let failed = |failure| call.status(failure);
         let mut person = self.person(&call.scope, user).await.map_err(failed)?;
         person.erasure.keep.clone_from(keep);
-        let (collections, mentions) = self.survey(&call.scope, user, &person).await?;
+        let (collections, mentions) = self.survey(&call.scope, user, &person, true).await?;
         let mut response = proto::EraseUserResponse {
             uid: person.uid.clone().unwrap_or_default(),
             owners: person.erasure.subject.owners.clone(),
