@@ -138,6 +138,8 @@ class Owner {
     for (const { method, takesEnv } of LISTS.filter(({ method }) => !NAMED[method])) {
       for (const env of takesEnv ? this.live : [undefined]) await add(`${method} ${env ?? ''}`, method, { env });
     }
+    // The keys of a deleted environment go with it.
+    listed['Cluster/ListKeys '].keys = listed['Cluster/ListKeys '].keys.filter(({ env }) => !this.deleted.includes(env));
     for (const env of this.live) {
       await add(`collections ${env}`, 'Data/Execute', { env, listCollections: {} });
       const { described } = listed[`collections ${env}`];
