@@ -158,7 +158,9 @@ pub(super) fn offer_optional_openid(
     survey: &Survey,
     findings: &mut Vec<Finding>,
 ) {
-    let is_optional = |field: &Field| field.is_unknown && !field.has_openid && field.path != "_id";
+    let is_optional = |field: &Field| {
+        field.is_unknown && !field.has_openid && field.path != "_id" && !is_openid_name(&field.path)
+    };
     // With the variable, only the name of its field keeps an undefined openid from matching every user.
     let would_leak = |field: &Field| field.has_openid && !is_openid_name(&field.path);
     for name in with_callees(code, |name| roles[name].has_web_callers) {

@@ -162,6 +162,23 @@ impl<'s> Sources<'s> {
                 }
             }
         }
+        // Code without an SDK can still request the vendor's addresses.
+        let read = BTreeSet::from_iter(seen.iter().map(|file| sources.flow.path(*file)));
+        let unread = |path: &&str| !read.contains(path) && !is_excluded(path) && !is_library(path);
+        for path in tree
+            .files()
+            .filter(unread)
+            .filter(|it| script::has_code(it))
+        {
+            let text = tree.read_lossy(path);
+            let lines = &Lines::of(&text);
+            let mut report = Reporter {
+                path,
+                lines,
+                findings,
+            };
+            unsupported::vendor_urls(&text, 0, &mut report);
+        }
         sources.flow.solve();
         sources.unused = reach::unused_files(tree, &sources, &resolver);
         for (file, source) in &sources.files {

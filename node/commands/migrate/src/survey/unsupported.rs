@@ -97,10 +97,16 @@ pub(super) fn in_code(node: AstKind<'_>, kind: Kind, report: &mut Reporter<'_>) 
         AstKind::ObjectProperty(property)
             if property.key.is_specific_static_name("resourceAppid") =>
         {
-            let message = text!(
-                "this uses the environment of another app; migrate that environment too, and configure both AppIDs in it",
-                "此处使用了其他小程序的环境；请一并迁移该环境，并在其中配置两个 AppID"
-            );
+            let message = match kind {
+                Kind::Web => text!(
+                    "WeChat's Web SDK reaches only the vendor's cloud; use @cloudbase/js-sdk, and run this command again",
+                    "微信的 Web SDK 只能访问云开发；请改用 @cloudbase/js-sdk，然后重新运行本命令"
+                ),
+                _ => text!(
+                    "this uses the environment of another app; migrate that environment too, and configure both AppIDs in it",
+                    "此处使用了其他小程序的环境；请一并迁移该环境，并在其中配置两个 AppID"
+                ),
+            };
             report.add(range(property).start, "shared-environment", message);
         }
         AstKind::NumericLiteral(it)

@@ -55,8 +55,8 @@ impl Verdict {
                 "代码未带上安全规则要求的条件时会被拒绝；请在每个分支都加上该条件"
             ),
             Self::Refused => text!(
-                "refused for an ordinary user; add the condition of the rule to the query, move the request to a function, or change the rules",
-                "普通用户的该请求会被拒绝；请在查询中加上安全规则要求的条件、把请求移到云函数中，或修改安全规则"
+                "refused for an ordinary user; add the condition of the rule to the query, as in `.where({{ _openid: '{{openid}}' }})`, move the request to a function, or change the rules",
+                "普通用户的该请求会被拒绝；请在查询中加上安全规则要求的条件（如 `.where({{ _openid: '{{openid}}' }})`）、把请求移到云函数中，或修改安全规则"
             ),
             Self::Closed => text!(
                 "refused for every user; move the request to a function, or write a custom rule for those who may make it",

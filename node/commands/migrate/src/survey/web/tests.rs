@@ -200,3 +200,17 @@ fn only_addresses_of_the_old_environment_are_reported() {
         logo = 'https://a.tcb.qcloud.la/logo.svg'";
     assert_eq!(lines(&shop("", admin, ""), "vendor-url"), [4, 5]);
 }
+
+#[test]
+fn an_admin_that_reaches_the_vendor_without_js_sdk_is_named() {
+    let project = Project(folder(&[
+        ("project.config.json", r#"{"miniprogramRoot": "mini"}"#),
+        ("mini/app.json", "{}"),
+        ("mini/app.js", "wx.cloud.init({ env: 'old' })"),
+        (
+            "admin/api.js",
+            "\naxios.post(`https://${ENV}.api.tcloudbasegateway.com/v1/functions/desk`)",
+        ),
+    ]));
+    assert_eq!(lines(&project, "vendor-url"), [2]);
+}
