@@ -17,7 +17,7 @@ const PROJECT = `{
   "preset": "production",
   "policy": { "compatibility": "0.6", "invoke_default": "auth.loginType == 'WECHAT'" },
   "collections": {
-    "posts": {}, "orders": {}, "goods": {}, "news": {}, "diary": {}, "unused": {},
+    "posts": {}, "orders": {}, "goods": {}, "news": {}, "diary": {}, "unused": {}, "addresses": {},
     "cards": { "rules": { "read": "doc._openid == auth.openid", "write": "doc._openid == auth.openid" } }
   },
   "files": { "rules": "PRIVATE" },
@@ -78,7 +78,7 @@ test('the first deploy explains its preset, and doctor begins with what has not 
   assert.deepEqual(await found(), {});
   const shown = await text();
   assert.match(shown, /^environment \S+: No request has failed so far\.\n/);
-  assert.match(shown, /Collections not tried: cards, goods, news, orders, posts, unused\n {2}Functions not tried: login, ship, total, visit\n/);
+  assert.match(shown, /Collections not tried: addresses, cards, goods, news, orders, posts, unused\n {2}Functions not tried: login, ship, total, visit\n/);
   assert.match(shown, /Collections tried by only one user: diary\n/);
   assert.match(shown, /\nProblems that matter only in production: \d+\. `yunbase doctor --all` lists them\.\n$/);
   assert.doesNotMatch(shown, /HTTPS|backup/);
@@ -192,4 +192,17 @@ test('the first day is in Chinese and in local time, and `fn new` advises `deplo
   const refused = await bob.db.collection('goods').add({ data: {} }).catch((error) => error);
   const { stdout } = await attempt(['trace', refused.requestID, '-o', 'table'], { ...CHINESE, TZ: 'CST-8' });
   assert.match(stdout, /\d\d:\d\d:\d\d\.\d+ CST，节点[^]*集合 goods 的安全规则（ADMINWRITE）不允许用户执行 create[^]*collections\.goods\.rules/);
+});
+
+test('a document that a function has stored for a user is offered to her alone', async () => {
+  const { _id } = await ann.db.collection('diary').add({ data: {} });
+  const { _openid: openid } = (await ann.db.collection('diary').doc(_id).get()).data;
+  await yunbase('db', 'insert', 'addresses', JSON.stringify({ openid, street: 'Tea Lane' }));
+  const list = async (user) => (await user.db.collection('addresses').where({ openid }).get()).data.length;
+  assert.equal(await list(ann), 0);
+  const { addresses } = await found();
+  assert.deepEqual([addresses.check, offers(addresses).at(-1).read], ['app_rules', 'doc.openid == auth.openid']);
+  await apply(addresses.edits.at(-1));
+  assert.equal(await list(ann), 1);
+  await assert.rejects(list(bob));
 });

@@ -25,6 +25,7 @@ use crate::{Router, system_call};
 pub(crate) const REQUEST_ID: &str = "(note)";
 /// The longest delay of a request. One whose matches take longer to find is not noted.
 const PROBE_TIME_MAX: Duration = Duration::from_secs(1);
+const FIELD_BYTES_MAX: usize = 64;
 
 /// A request that is in progress.
 pub(crate) type Running<'a> =
@@ -149,8 +150,10 @@ impl Router {
         };
         check_document(query).ok()?;
         let query = fill_in(query, asked.user).ok()?;
-        note.is_by_id = names_ids(&Document::try_from(&*query).ok()?);
         let (openid, deadline) = (asked.user.openid.as_str(), Instant::now() + PROBE_TIME_MAX);
+        let conditions = Document::try_from(&*query).ok()?;
+        note.is_by_id = names_ids(&conditions);
+        note.own_field = own_field(&conditions, openid).unwrap_or_default();
         let own = rawdoc! { "_openid": openid };
         note.matches_own = self
             .first_match(asked, own, &query, deadline)
@@ -230,6 +233,18 @@ fn names_ids(query: &Document) -> bool {
     let is_listed =
         matches!(query.get("_id"), Some(Bson::Document(test)) if test.contains_key("$in"));
     is_listed || Facts::of(query).fixed().contains_key("_id")
+}
+
+/// Only a plain name counts, because it becomes part of an offered rule.
+fn own_field(query: &Document, openid: &str) -> Option<String> {
+    let is_name = |part: &str| {
+        part.starts_with(|c: char| !c.is_ascii_digit())
+            && part.bytes().all(|c| c.is_ascii_alphanumeric() || c == b'_')
+    };
+    let mut own = (Facts::of(query).fixed().into_iter())
+        .filter(|(_, value)| !openid.is_empty() && value.as_str() == Some(openid))
+        .map(|(path, _)| path);
+    own.find(|path| path != OWNER && path.len() <= FIELD_BYTES_MAX && path.split('.').all(is_name))
 }
 
 /// The query with which a pipeline begins.

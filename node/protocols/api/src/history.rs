@@ -114,13 +114,18 @@ impl HistoryService {
                 ..failure
             }),
             // A page is bounded, so only the wait for other work can use up its time.
-            Err(failure) if failure.code == ErrorCode::ExceedRequestLimit => Err(Failure {
-                message: format!(
-                    "the node was too busy to read the history in time ({}); run the command again, which repeats no finished part of an undo",
-                    failure.message.split(';').next().unwrap_or_default()
-                ),
-                ..failure
-            }),
+            Err(failure)
+                if failure.code == ErrorCode::ExceedRequestLimit
+                    && failure.message.contains("time limit") =>
+            {
+                Err(Failure {
+                    message: format!(
+                        "the node was too busy to read the history in time ({}); run the command again, which repeats no finished part of an undo",
+                        failure.message.split(';').next().unwrap_or_default()
+                    ),
+                    ..failure
+                })
+            }
             Err(failure) => Err(failure),
         }
     }

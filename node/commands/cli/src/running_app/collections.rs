@@ -91,6 +91,9 @@ pub(super) fn lines(collection: &NotedCollection, page: &Page<'_>) -> Vec<String
             ));
         }
     }
+    if (collection.requests.iter()).any(|request| !request.reason.is_empty()) {
+        lines.push(format!("    {}", page.say("/app/addCondition", "")));
+    }
     let advice = without_preset(collection, page);
     let (custom, presets): (Vec<_>, Vec<_>) = collection
         .alternatives
@@ -122,7 +125,8 @@ pub(super) fn lines(collection: &NotedCollection, page: &Page<'_>) -> Vec<String
             .opened
             .iter()
             .map(|action| page.say(&format!("/app/opens/{action}"), ""));
-        let sentences = Vec::from_iter(opened.chain([page.say("/app/confined", "")]));
+        let named = (rules.opened.is_empty()).then(|| page.say("/app/named", ""));
+        let sentences = Vec::from_iter(opened.chain(named).chain([page.say("/app/confined", "")]));
         lines.push(format!("    {CUSTOM:<10}  {}", sentences.join(space)));
         lines.extend(offer(rules));
     }

@@ -59,6 +59,7 @@ export function Collection({ collection }: { collection: NotedCollection }) {
             ...presets.map(({ mode, outcomes }) => column(mode, mode, outcomes)),
           ]}
         />
+        {requests.some(({ reason }) => reason) && <p>{t('app.addCondition')}</p>}
         {presets.every(({ edit }) => !edit) && unserved.length > 0 && <p>{t('app.noPreset', { list: unserved.join(', ') })}</p>}
         {alternatives.map((rules) => (
           <Alternative key={rules.mode} rules={rules} />
@@ -97,9 +98,10 @@ function Request({ number, request }: { number: number; request: NotedRequest | 
 /** Who could read and write what under other rules. */
 function Alternative({ rules }: { rules: RulesOutcome }) {
   const { t } = useTranslation('fixes');
+  const opened = rules.opened.map((action) => t(`app.opens.${action as 'read'}`));
   const sentences = isPreset(rules)
     ? [t(`app.who.${rules.mode as 'PRIVATE'}`)]
-    : [...rules.opened.map((action) => t(`app.opens.${action as 'read'}`)), t('app.confined')];
+    : [...(opened.length > 0 ? opened : [t('app.named')]), t('app.confined')];
   return (
     <div className={rules.edit ? undefined : styles.facts}>
       <p>

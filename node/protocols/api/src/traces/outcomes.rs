@@ -1,7 +1,7 @@
 //! What noted requests get under given rules, and which other rules would serve them. It does no I/O.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Map, Value, json};
 use yunbase_base::audit::record::bounded;
@@ -81,9 +81,29 @@ fn as_owner(note: &Note) -> Outcome {
     match is_foreign(note) {
         false => Outcome::Served,
         true if note.target == FILES || (is_set && note.is_by_id) => Outcome::Refused,
-        true if note.is_by_id || is_lost => Outcome::Missed,
+        true if note.is_by_id || is_lost || !note.own_field.is_empty() => Outcome::Missed,
         true => Outcome::Filtered,
     }
+}
+
+/// The condition of a rule that admits a request, and only for documents that name its user.
+fn own_condition(note: &Note) -> Option<String> {
+    let names_owner = note.is_by_id || note.form.contains(r#""_openid":"#);
+    match note.own_field.as_str() {
+        _ if note.is_visitor => None,
+        _ if names_owner && !is_foreign(note) && note.matches_own => Some(OWNER.to_owned()),
+        "" => (names_owner && !is_foreign(note)).then(|| OWNER.to_owned()),
+        field => Some(format!("doc.{field} == auth.openid")),
+    }
+}
+
+/// A rule that admits each of the requests in that way.
+fn own_rule<'a>(notes: impl Iterator<Item = &'a Note>) -> Option<String> {
+    let conditions: BTreeSet<String> = notes.map(own_condition).collect::<Option<_>>()?;
+    Some(match conditions.is_empty() {
+        true => OWNER.to_owned(),
+        false => Vec::from_iter(conditions).join(" || "),
+    })
 }
 
 impl Usage<'_> {
@@ -146,8 +166,11 @@ impl Usage<'_> {
                 ..described(preset.mode(), &outcomes)
             });
         }
-        if alternatives.iter().all(|preset| preset.edit.is_none())
-            && let Some((rules, opened)) = self.custom_rules()
+        // Rules for the field that names the user show less than a preset that serves the same requests.
+        let names_user = self.notes.iter().any(|note| !note.own_field.is_empty());
+        if let Some((rules, opened)) = self.custom_rules()
+            && ((names_user && opened.is_empty())
+                || alternatives.iter().all(|preset| preset.edit.is_none()))
         {
             let outcomes = under(&|note| match self.outcome(self.rules, note) {
                 Outcome::Untried => Outcome::Untried,
@@ -203,17 +226,15 @@ impl Usage<'_> {
                     .copied()
                     .filter(|note| action_of(note) == action),
             );
-            let has_failed = (notes.iter()).any(|note| self.outcome(self.rules, note).is_failure());
+            let is_failed = |note: &&Note| self.outcome(self.rules, note).is_failure();
+            let has_failed = notes.iter().any(is_failed);
             let is_public = action == Action::Read || notes.iter().any(|note| note.is_visitor);
             let open = if is_public {
                 json!(true)
             } else {
                 json!(SIGNED_IN)
             };
-            let is_confined = |note: &&Note| {
-                let names_owner = note.is_by_id || note.form.contains(r#""_openid":"#);
-                names_owner && !note.is_visitor && !is_foreign(note)
-            };
+            let is_confined = |note: &&Note| own_condition(note).is_some();
             let is_addressed = |note: &&Note| note.is_by_id || as_owner(note) == Outcome::Missed;
             let is_custom = matches!(self.rules, Rules::Custom(_));
             let rule = match self.rules.permission(action) {
@@ -224,7 +245,14 @@ impl Usage<'_> {
                 Permission::Owner | Permission::Nobody
                     if action != Action::Create && notes.iter().all(is_confined) =>
                 {
-                    json!(OWNER)
+                    json!(own_rule(notes.iter().copied())?)
+                }
+                Permission::When(expression)
+                    if (notes.iter().copied().filter(is_failed))
+                        .all(|note| !note.own_field.is_empty() && is_confined(&note)) =>
+                {
+                    let added = own_rule(notes.iter().copied().filter(is_failed))?;
+                    json!(format!("({}) || {added}", expression.source))
                 }
                 _ if matches!(action, Action::Read | Action::Create)
                     || notes
@@ -272,6 +300,7 @@ mod tests {
             is_visitor: has("visitor"),
             matches_own: has("own"),
             matches_others: has("others"),
+            own_field: if has("named") { "buyer" } else { "" }.to_owned(),
             is_refused: has("refused"),
             is_empty: has("empty"),
             last_at_ms: if has("old") { 1 } else { 3 },
@@ -322,6 +351,17 @@ mod tests {
             (ReadOnly, "get others, update own others", "filtered"),
             // The second update relies on the preset to spare the documents of others.
             (ReadOnly, "update id others, update own", "missed"),
+            (Private, "add, get named others", "missed READONLY open "),
+            (
+                Private,
+                "get named others, update named others",
+                "missed open ",
+            ),
+            (
+                Private,
+                "get named others, get others",
+                "missed ADMINWRITE READONLY",
+            ),
             (AdminOnly, "add, get own others", "refused PRIVATE READONLY"),
             (ReadOnly, "add, get id others refused", "fine"),
         ] {
@@ -338,6 +378,7 @@ mod tests {
             ("get own refused old", "untried"),
             ("get own refused old, get own", "fine"),
             ("count id others empty", "missed ADMINWRITE READONLY"),
+            ("update named others refused", "refused open "),
             ("update id others refused", "refused open update"),
         ] {
             assert_eq!(judged(&rules, notes), expected, "{notes}");
