@@ -8,8 +8,8 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use rocksdb::{
-    BlockBasedOptions, Cache, ColumnFamilyDescriptor, DBCompressionType, Env, LogLevel,
-    LruCacheOptions, Options, ReadOptions, WriteBufferManager, WriteOptions,
+    BlockBasedOptions, Cache, ColumnFamilyDescriptor, DBCompressionType, Env, LogLevel, Options,
+    ReadOptions, WriteBufferManager, WriteOptions,
 };
 
 use crate::document_cache::CacheMemory;
@@ -78,18 +78,14 @@ impl RocksShared {
     }
 }
 
-/// A block that exceeds its shard is dropped at once, and read again for every lookup. The filter and the index of a file with
-/// short keys are single blocks of several MiB, and RocksDB's own choice gives shards as small as 512 KiB.
+/// The filter and the index of a file with short keys are single blocks of several MiB. The LRU cache has shards as small as
+/// 512 KiB, so it would read such a block again for every lookup. This one has shards of at least 32 MiB, and no lock that a scan
+/// at the lowest priority could hold.
 fn block_cache(bytes: usize) -> Cache {
-    let shards = (bytes / CACHE_SHARD_BYTES_MIN).clamp(1, CACHE_SHARDS_MAX);
-    let mut options = LruCacheOptions::default();
-    options.set_capacity(bytes);
-    options.set_num_shard_bits(shards.ilog2() as i32);
-    Cache::new_lru_cache_opts(&options)
+    // With 0, its table grows with the number of blocks.
+    Cache::new_hyper_clock_cache(bytes, 0)
 }
 
-const CACHE_SHARD_BYTES_MIN: usize = 32 << 20;
-const CACHE_SHARDS_MAX: usize = 64;
 /// The share of the document cache. The block cache keeps more, because indexes, filters and scans depend on it.
 const DOCUMENT_CACHE_EIGHTHS: usize = 3;
 /// A memtable is flushed at this size, and the other families' with it. Larger ones save rewriting; the
