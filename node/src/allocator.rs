@@ -8,6 +8,7 @@
 use std::alloc::{GlobalAlloc, Layout};
 
 use mimalloc::MiMalloc;
+use yunbase::costs::count_allocation;
 
 /// Larger than the buffers of ordinary requests, which would pay for the page faults again.
 const LARGE_BYTES: usize = 18 << 20;
@@ -19,16 +20,19 @@ pub(crate) struct Allocator;
 // SAFETY: every request is passed on to mimalloc unchanged.
 unsafe impl GlobalAlloc for Allocator {
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
+        count_allocation();
         // SAFETY: the caller's guarantees are those that mimalloc needs.
         unsafe { MiMalloc.alloc(layout) }
     }
 
     unsafe fn alloc_zeroed(&self, layout: Layout) -> *mut u8 {
+        count_allocation();
         // SAFETY: as in `alloc`.
         unsafe { MiMalloc.alloc_zeroed(layout) }
     }
 
     unsafe fn realloc(&self, block: *mut u8, layout: Layout, size: usize) -> *mut u8 {
+        count_allocation();
         // SAFETY: as in `alloc`.
         unsafe { MiMalloc.realloc(block, layout, size) }
     }

@@ -9,6 +9,8 @@
 mod command;
 pub mod config;
 pub mod console;
+#[doc(hidden)]
+pub mod costs;
 pub mod directory;
 pub mod metrics;
 pub mod node;

@@ -8,6 +8,7 @@
 use std::fs;
 use std::io::{ErrorKind, Write as _};
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 use parking_lot::RwLock;
 use rocksdb::checkpoint::Checkpoint;
@@ -27,6 +28,20 @@ use crate::rocks_options::{self, RocksShared};
 /// The file that names the current state folder.
 const POINTER_FILE: &str = "CURRENT_STATE";
 const FOLDER_PREFIX: &str = "state-";
+
+static READS: AtomicU64 = AtomicU64::new(0);
+
+/// The keys that all stores have looked up and the ranges that they have opened. Only a development build counts them.
+#[doc(hidden)]
+pub fn reads() -> u64 {
+    READS.load(Relaxed)
+}
+
+fn count_reads(count: usize) {
+    if cfg!(debug_assertions) {
+        READS.fetch_add(count as u64, Relaxed);
+    }
+}
 
 /// A store in RocksDB.
 pub struct RocksStore {
@@ -148,6 +163,7 @@ impl RocksView<'_> {
 
 impl View for RocksView<'_> {
     fn get(&self, family: Family, key: &[u8]) -> StorageResult<Option<Vec<u8>>> {
+        count_reads(1);
         let read = || {
             self.db
                 .get_cf_opt(column(self.db, family)?, key, &self.at_snapshot)
@@ -165,6 +181,7 @@ impl View for RocksView<'_> {
         keys: &[Vec<u8>],
         bytes_max: usize,
     ) -> Vec<Option<Vec<u8>>> {
+        count_reads(keys.len());
         let documents = (family == Family::Docs).then_some(self.documents);
         let cached = |key: &Vec<u8>| {
             let document = documents?.get(self.generation, key)?;
@@ -192,6 +209,7 @@ impl View for RocksView<'_> {
         range: &KeyRange,
         direction: Direction,
     ) -> Box<dyn Cursor + 'a> {
+        count_reads(1);
         let rows = if range.is_empty() {
             None
         } else {
@@ -308,6 +326,7 @@ impl Cursor for RocksCursor<'_> {
 
 impl Store for RocksStore {
     fn get(&self, family: Family, key: &[u8]) -> StorageResult<Option<Vec<u8>>> {
+        count_reads(1);
         let open = self.open.read_recursive();
         let read = || {
             open.db
@@ -321,6 +340,7 @@ impl Store for RocksStore {
     }
 
     fn absent(&self, family: Family, mut keys: Vec<Vec<u8>>) -> StorageResult<Vec<Vec<u8>>> {
+        count_reads(keys.len());
         keys.sort_unstable();
         let open = self.open.read_recursive();
         let column = column(&open.db, family)?;

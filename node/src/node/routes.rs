@@ -106,7 +106,7 @@ pub(super) fn serve(
         monitoring.clone()
     };
     let (web, overload) = routes(node, services, on_http_port)?;
-    let web = web.merge(echo::routes());
+    let web = (web.merge(echo::routes())).merge(crate::costs::routes(node.router.clone()));
     let web = gateway::with_no_store(services.tunnels.clone().beside(web));
     let web = overload.with_early_refusals(yunbase_net::compression::with_gzip(web));
     let mut jobs = vec![serve("http-port", ports.http, web, port("http"))];
