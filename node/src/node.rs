@@ -12,6 +12,7 @@ mod change_logs;
 mod chunks;
 pub(crate) mod disk;
 mod draining;
+mod entrance;
 pub(crate) mod functions;
 mod groups;
 pub(crate) mod membership;

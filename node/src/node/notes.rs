@@ -3,10 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::Router;
-use axum::extract::{MatchedPath, Request, State};
+use axum::extract::MatchedPath;
 use axum::http::StatusCode;
-use axum::middleware::{Next, from_fn_with_state};
+use axum::http::request::Parts;
 use axum::response::Response;
 use yunbase_base::call::{EndUser, KeyDirectory as _};
 use yunbase_base::clock::now_ms;
@@ -63,43 +62,59 @@ pub(super) fn file_observer(node: &Replication) -> Option<Arc<Observer>> {
 }
 
 /// Records the requests to an environment's own host name that neither its site nor a function serves.
-pub(super) fn with_missing_paths(node: &Replication, routes: Router) -> Router {
-    let state = (node.router.recorder().clone(), node.map.clone());
-    match node.config.development_sign_in {
-        true => routes.layer(from_fn_with_state(state, record_missing)),
-        false => routes,
+pub(super) struct MissingPaths {
+    recorder: Arc<Recorder>,
+    map: SharedMap,
+}
+
+/// A request to such a host name.
+pub(super) struct Watched<'a> {
+    recorder: &'a Recorder,
+    env: String,
+    path: String,
+    has_route: bool,
+}
+
+impl MissingPaths {
+    pub(super) fn of(node: &Replication) -> Option<Self> {
+        node.config.development_sign_in.then(|| Self {
+            recorder: node.router.recorder().clone(),
+            map: node.map.clone(),
+        })
+    }
+
+    pub(super) fn watch(&self, parts: &Parts) -> Option<Watched<'_>> {
+        let env = head::env_of_host(parts).filter(|env| self.map.has_env(env))?;
+        Some(Watched {
+            recorder: &self.recorder,
+            env: env.to_owned(),
+            path: parts.uri.path().to_owned(),
+            has_route: parts.extensions.get::<MatchedPath>().is_some(),
+        })
     }
 }
 
-async fn record_missing(
-    State((recorder, map)): State<(Arc<Recorder>, SharedMap)>,
-    request: Request,
-    next: Next,
-) -> Response {
-    let (parts, body) = request.into_parts();
-    let env = head::env_of_host(&parts).filter(|env| map.has_env(env));
-    let place = env.map(|env| (env.to_owned(), parts.uri.path().to_owned()));
-    let has_route = parts.extensions.get::<MatchedPath>().is_some();
-    let response = next.run(Request::from_parts(parts, body)).await;
-    let action = match response.extensions().get::<Kind>() {
-        Some(Kind::Sites) => SITE_PATH,
-        None if !has_route => PATH,
-        _ => return response,
-    };
-    if let Some((env, path)) = place
-        && response.status() == StatusCode::NOT_FOUND
-        && !OF_BROWSERS.iter().any(|start| path.starts_with(start))
-        && recorder.traces.is_on(&env)
-    {
-        let span = Span {
-            request_id: request_id(),
-            action: action.to_owned(),
-            target: path,
-            code: ErrorCode::PathNotFound.as_str().to_owned(),
-            message: "neither the site nor a function has this path".to_owned(),
-            ..Span::default()
+impl Watched<'_> {
+    pub(super) fn record_if_missing(self, response: &Response) {
+        let action = match response.extensions().get::<Kind>() {
+            Some(Kind::Sites) => SITE_PATH,
+            None if !self.has_route => PATH,
+            _ => return,
         };
-        recorder.traces.add(&env, span, Duration::ZERO, now_ms());
+        let traces = &self.recorder.traces;
+        if response.status() == StatusCode::NOT_FOUND
+            && !OF_BROWSERS.iter().any(|start| self.path.starts_with(start))
+            && traces.is_on(&self.env)
+        {
+            let span = Span {
+                request_id: request_id(),
+                action: action.to_owned(),
+                target: self.path,
+                code: ErrorCode::PathNotFound.as_str().to_owned(),
+                message: "neither the site nor a function has this path".to_owned(),
+                ..Span::default()
+            };
+            traces.add(&self.env, span, Duration::ZERO, now_ms());
+        }
     }
-    response
 }

@@ -46,13 +46,15 @@ use yunbase_net::connections::Connections;
 use yunbase_net::head::PublicUrl;
 use yunbase_net::http::{HttpLimits, Port, Tls, serve_port};
 use yunbase_net::member_origins::MemberOrigins;
-use yunbase_net::{cors, health, own_cors, relay};
+use yunbase_net::{cors, health, own_cors};
 use yunbase_policy::{Enforced, PolicyService};
 use yunbase_realtime as realtime;
 use yunbase_s3 as s3;
 use yunbase_s3::S3Service;
+use yunbase_sites::SiteServer;
 use yunbase_upstreams::Upstreams;
 
+use super::entrance::{Admission, Entrance, Needs, with_response_defaults};
 use super::ports::Ports;
 use super::replication::Replication;
 use super::services::Services;
@@ -105,10 +107,9 @@ pub(super) fn serve(
     } else {
         monitoring.clone()
     };
-    let (web, overload) = routes(node, services, on_http_port)?;
+    let web = routes(node, services, on_http_port)?;
     let web = (web.merge(echo::routes())).merge(crate::costs::routes(node.router.clone()));
-    let web = gateway::with_no_store(services.tunnels.clone().beside(web));
-    let web = overload.with_early_refusals(yunbase_net::compression::with_gzip(web));
+    let web = with_response_defaults(services.tunnels.clone().beside(web));
     let mut jobs = vec![serve("http-port", ports.http, web, port("http"))];
     if let Some(listener) = ports.s3 {
         let (files, keys) = (services.files.clone(), services.keys.clone());
@@ -128,7 +129,7 @@ pub(super) fn serve(
             tls: None,
             ..port("metrics")
         };
-        let monitoring = gateway::with_no_store(monitoring);
+        let monitoring = with_response_defaults(monitoring);
         jobs.push(serve("metrics-port", listener, monitoring, port));
     }
     node.map.fitness().begin_serving();
@@ -141,7 +142,7 @@ fn routes(
     node: &Replication,
     services: &Services,
     monitoring: axum::Router,
-) -> anyhow::Result<(axum::Router, Arc<gateway::OverloadControl>)> {
+) -> anyhow::Result<axum::Router> {
     let links = Links::of_cluster(node.map.clone());
     let access = StorageAccess::new(node.fail_fast(), node.config.request_timeout)
         .with_policies(node.map.clone())
@@ -154,7 +155,6 @@ fn routes(
         yunbase_upstreams::grpc_routes(backends.upstreams.clone(), authenticator.clone());
     let thumbnails = thumbnails(node);
     let (app_routes, state) = app_routes(node, services, files.clone(), thumbnails.clone())?;
-    let app_routes = app_routes.layer(axum::Extension(backends));
     let overload = overload(node, services, state.clone()).start();
     let trials = gateway::trial_routes(state, services.auth.clone(), authenticator.clone());
     let traces = TraceService {
@@ -172,34 +172,21 @@ fn routes(
         authenticator: authenticator.clone(),
     };
     let wechat = wechat::mount(node, services, authenticator.clone(), app_routes);
+    let needs = Needs {
+        backends,
+        wechat: services.wechat.clone(),
+    };
     let inside = gateway::with_named_errors(wechat.routes.clone());
-    services.inside.open(with_public_url(node, inside));
-    let for_apps = overload
-        .clone()
-        .around(wechat.routes)
-        .merge(services.realtime.routes());
-    let for_apps = relay::refusing_when_withdrawn(for_apps, node.map.fitness().clone())
-        .merge(operators::wechat_sign_in::router(
-            services.operators.clone(),
-        ))
-        .merge(crate::sdk::router());
-    let app_cors = cors::for_apps(&node.config.cors_origins, members.clone());
-    let without_cors = gateway::with_named_errors(for_apps);
-    let for_apps = own_cors::with_default(without_cors.clone(), app_cors);
-    let sites = sites::mount(
-        node,
-        services,
-        authenticator.clone(),
-        thumbnails.clone(),
-        for_apps.clone(),
-    )?;
-    let for_apps = gateway::with_function_hosts(
-        sites.routes,
-        [without_cors, for_apps].map(|routes| routes.with_state(())),
-        services.functions.http(),
-        Arc::new(node.map.clone()),
-    );
-    let for_apps = notes::with_missing_paths(node, for_apps);
+    (services.inside).open(needs.clone().around(inside, public_url(node)));
+    let admission = Admission {
+        fitness: node.map.fitness().clone(),
+        overload,
+        needs,
+    };
+    let (sites, sites_grpc) =
+        sites::start(node, services, authenticator.clone(), thumbnails.clone());
+    let admitted = admission.around(wechat.routes.merge(services.realtime.routes()));
+    let for_apps = for_apps(node, services, admitted, sites, members.clone());
     let transfers = Transfers::new(
         authenticator.clone(),
         Enforced::new(services.enforcer.clone(), Arc::new(node.handle())),
@@ -266,7 +253,7 @@ fn routes(
         .into_routes(
             wechat
                 .grpc
-                .merge(sites.grpc)
+                .merge(sites_grpc)
                 .merge(alerts)
                 .merge(functions)
                 .merge(upstreams)
@@ -290,13 +277,47 @@ fn routes(
         .layer(cors::for_operators(members.clone()));
     let map = node.map.clone();
     let console = console::pages(members, Box::new(move |env| map.has_env(env)));
+    let for_operators = match public_url(node) {
+        Some(url) => for_operators.merge(console).layer(axum::Extension(url)),
+        None => for_operators.merge(console),
+    };
     // The last router answers unknown paths, and apps must be able to read that response.
-    let for_apps = services
-        .relay
-        .clone()
-        .around(with_public_url(node, for_apps));
-    let routes = with_public_url(node, for_operators.merge(console)).merge(for_apps);
-    Ok((routes, overload))
+    Ok(for_operators.merge(for_apps))
+}
+
+/// All that apps and the visitors of sites reach, behind the entrance. Other nodes relay to the same routes.
+fn for_apps(
+    node: &Replication,
+    services: &Services,
+    admitted: axum::Router,
+    sites: Arc<SiteServer>,
+    members: MemberOrigins,
+) -> axum::Router {
+    let console_sign_in = operators::wechat_sign_in::router(services.operators.clone());
+    let without_cors =
+        gateway::with_named_errors(admitted.merge(console_sign_in).merge(crate::sdk::router()));
+    let cors = cors::for_apps(&node.config.cors_origins, members);
+    let with_cors = own_cors::with_default(without_cors.clone(), cors);
+    let map = node.map.clone();
+    let home = console::home(Box::new(move |env| map.has_env(env)));
+    // Merged last, `with_cors` keeps its response for unknown paths.
+    let routes = (gateway::with_named_errors(home).reset_fallback()).merge(with_cors.clone());
+    let entrance = Entrance {
+        relay: services.relay.clone(),
+        hosts: gateway::FunctionHosts {
+            with_sites: sites.clone().around(routes.clone()).with_state(()),
+            without_cors: without_cors.with_state(()),
+            with_cors: with_cors.with_state(()),
+            functions: services.functions.http(),
+            environments: Arc::new(node.map.clone()),
+        },
+        sites,
+        missing_paths: notes::MissingPaths::of(node),
+        public_url: public_url(node),
+    };
+    let routes = entrance.around(routes);
+    services.relay.offer(routes.clone());
+    routes
 }
 
 fn overload(
@@ -333,11 +354,9 @@ fn backends(node: &Replication, services: &Services) -> Arc<gateway::Backends> {
     })
 }
 
-fn with_public_url(node: &Replication, routes: axum::Router) -> axum::Router {
-    match &node.config.public_url {
-        Some(url) => routes.layer(axum::Extension(PublicUrl(url.as_str().into()))),
-        None => routes,
-    }
+fn public_url(node: &Replication) -> Option<PublicUrl> {
+    let url = node.config.public_url.as_deref()?;
+    Some(PublicUrl(url.into()))
 }
 
 fn authenticator(node: &Replication, services: &Services) -> Authenticator {

@@ -104,9 +104,7 @@ pub(super) fn mount(
         deliver_notices(courier.clone(), lead.clone(), stop.clone())
     });
     Mounted {
-        routes: routes
-            .layer(axum::Extension(wechat.clone()))
-            .merge(notice_routes(wechat.clone())),
+        routes: routes.merge(notice_routes(wechat.clone())),
         grpc: grpc_routes(wechat, authenticator, config.request_timeout),
     }
 }

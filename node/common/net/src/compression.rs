@@ -9,11 +9,9 @@ mod tests;
 
 use std::time::Duration;
 
-use axum::Router;
 use axum::body::{Body, Bytes, HttpBody as _};
 use axum::extract::Request;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, header};
-use axum::middleware::{Next, from_fn};
 use axum::response::Response;
 use futures::{StreamExt as _, stream};
 
@@ -38,7 +36,7 @@ const EXCLUDING_HEADERS: [&str; 7] = [
 #[derive(Clone)]
 struct Allowed;
 
-/// Lets [`with_gzip`] compress `response` if its type, size and headers are suitable.
+/// Lets [`Gzip`] compress `response` if its type, size and headers are suitable.
 pub fn allow(response: &mut Response) {
     response.extensions_mut().insert(Allowed);
 }
@@ -65,11 +63,6 @@ pub fn allow_file(response: &mut Response, request: &HeaderMap, media_type: &str
     allow(response);
 }
 
-/// Compresses the allowed responses of `routes`.
-pub fn with_gzip(routes: Router) -> Router {
-    routes.layer(from_fn(compress))
-}
-
 /// Whether the `Accept-Encoding` of a request includes gzip.
 pub fn accepts_gzip(request: &HeaderMap) -> bool {
     let mut accepts_any = false;
@@ -86,10 +79,24 @@ pub fn accepts_gzip(request: &HeaderMap) -> bool {
     accepts_any
 }
 
-async fn compress(request: Request, next: Next) -> Response {
-    let is_accepted = accepts_gzip(request.headers());
-    let is_head = request.method() == Method::HEAD;
-    let mut response = next.run(request).await;
+/// What a request says about the compression of its response.
+#[derive(Clone, Copy)]
+pub struct Gzip {
+    is_accepted: bool,
+    is_head: bool,
+}
+
+impl Gzip {
+    /// Reads the head of `request`.
+    pub fn of(request: &Request) -> Self {
+        Self {
+            is_accepted: accepts_gzip(request.headers()),
+            is_head: request.method() == Method::HEAD,
+        }
+    }
+
+    /// Compresses `response` if that is allowed.
+    pub async fn apply(self, mut response: Response) -> Response {
     if response.extensions().get::<Allowed>().is_none() {
         return response;
     }
@@ -101,16 +108,17 @@ async fn compress(request: Request, next: Next) -> Response {
         return response;
     }
     add_vary(response.headers_mut());
-    if !is_accepted {
+    if !self.is_accepted {
         return response;
     }
-    if is_head {
+    if self.is_head {
         describe_gzip(response.headers_mut());
         // The length is unknown. An empty body would be announced as one of 0 bytes.
         return response.map(|_| Body::from_stream(stream::empty::<Result<Bytes, axum::Error>>()));
     }
     // Boxed, so that other requests do not carry this future.
     Box::pin(encode(response, length)).await
+}
 }
 
 async fn encode(response: Response, length: Option<u64>) -> Response {

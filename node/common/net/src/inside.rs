@@ -9,7 +9,6 @@ use std::sync::{Arc, OnceLock};
 use axum::Router;
 use axum::body::{Body, to_bytes};
 use axum::http::{Request, header};
-use axum::middleware::from_fn_with_state;
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
 use parking_lot::RwLock;
@@ -19,7 +18,7 @@ use yunbase_base::shared_barrier;
 use yunbase_functions_types::{Action, Gateway, Reply};
 
 use self::fenced::FenceOfKey;
-use crate::http;
+use crate::{http, middleware};
 
 /// What clients outside call this node: a function hands addresses of files on to them, and cannot know it itself.
 #[derive(Debug, Clone)]
@@ -59,7 +58,9 @@ impl Inside {
     /// Starts serving the given routes.
     pub fn open(&self, doors: Router) {
         let doors = match self.fence_of.get().cloned() {
-            Some(fence_of) => doors.layer(from_fn_with_state(fence_of, fenced::serve)),
+            Some(fence_of) => middleware::around(doors, move |request, next| {
+                fenced::serve(fence_of.clone(), request, next)
+            }),
             None => doors,
         };
         *self.doors.write() = Some(doors);

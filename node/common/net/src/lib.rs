@@ -20,6 +20,7 @@ pub mod lanes;
 pub mod large;
 pub mod limits;
 pub mod member_origins;
+pub mod middleware;
 pub mod multiplex;
 pub mod outbound;
 pub mod own_cors;

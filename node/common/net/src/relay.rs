@@ -10,7 +10,6 @@ use std::time::Duration;
 
 use axum::body::{Body, Bytes};
 use axum::extract::{Request, State};
-use axum::middleware::{Next, from_fn_with_state};
 use axum::response::{IntoResponse as _, Response};
 use axum::routing::any;
 use axum::{Json, Router};
@@ -41,6 +40,10 @@ const WITHOUT_HTTP_FUNCTIONS: [&str; 4] = ["/auth/", "/storage/", "/v1/database/
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(1500);
 /// Ends a relayed stream whose peer has vanished.
 const KEEPALIVE: Duration = Duration::from_secs(5);
+
+/// A request extension: another node has relayed the request.
+#[derive(Clone, Copy)]
+struct Relayed;
 
 /// Both ends of relaying.
 pub struct Relay {
@@ -78,14 +81,14 @@ impl Relay {
             .into()
     }
 
-    /// Offers `routes` to other nodes, and returns them with the sending end in front.
-    pub fn around(self: Arc<Self>, routes: Router) -> Router {
-        self.routes.get_or_init(|| routes.clone().with_state(()));
-        routes.layer(from_fn_with_state(self, send))
+    /// Serves the requests that other nodes relay with `routes`.
+    pub fn offer(&self, routes: Router) {
+        self.routes.get_or_init(|| routes.with_state(()));
     }
 
-    /// A node without a runtime relays the requests that an HTTP function may serve.
-    fn target(&self, path: &str) -> Option<u64> {
+    /// The peer to which `request` goes, if any. A node without a runtime relays the requests that an HTTP function may serve.
+    pub fn target(&self, request: &Request) -> Option<u64> {
+        let path = request.uri().path();
         let verdicts = self.map.fitness().verdicts();
         let own = verdicts.nodes.get(&verdicts.own)?;
         let needs_runtime = own.lacks_runtime
@@ -99,29 +102,25 @@ impl Relay {
             .turn
             .fetch_add(1, Ordering::Relaxed)
             .checked_rem(peers.clone().count())?;
-        peers.nth(turn).map(|(node, _)| *node)
+        let must_stay = request.headers().contains_key(header::UPGRADE)
+            || request.extensions().get::<Relayed>().is_some();
+        peers.nth(turn).map(|(node, _)| *node).filter(|_| !must_stay)
     }
-}
 
-async fn send(State(relay): State<Arc<Relay>>, request: Request, next: Next) -> Response {
-    let Some(node) = relay
-        .target(request.uri().path())
-        .filter(|_| !request.headers().contains_key(header::UPGRADE))
-    else {
-        return next.run(request).await;
-    };
+    /// Relays `request` to `node`, and returns that node's response.
+    pub async fn send(&self, node: u64, request: Request) -> Response {
     let ignores_status = ignores_status(&request);
     let sent = Box::pin(async {
         let request = wrapped(request)?.map(tonic::body::Body::new);
-        relay.channels.get(node).ok()?.oneshot(request).await.ok()
+        self.channels.get(node).ok()?.oneshot(request).await.ok()
     });
     tokio::select! {
         response = sent => if let Some(response) = response {
             return response.map(Body::new);
         },
-        () = relay.map.fitness().until(|fitness| fitness.is_silent(node)) => {}
+        () = self.map.fitness().until(|fitness| fitness.is_silent(node)) => {}
     }
-    relay.channels.forget(node);
+    self.channels.forget(node);
     let response = unavailable(&format!(
         "the request was relayed to node {node}, which did not respond; it may have taken effect"
     ));
@@ -135,6 +134,7 @@ async fn send(State(relay): State<Arc<Relay>>, request: Request, next: Next) -> 
             body
         }
     })
+}
 }
 
 async fn receive(State(relay): State<Arc<Relay>>, request: Request) -> Response {
@@ -183,6 +183,7 @@ fn unwrapped(request: Request) -> Option<Request> {
     let mut builder = Request::builder()
         .method(&parts.method)
         .uri(headers.get(URI)?.as_bytes())
+        .extension(Relayed)
         .extension(ClientAddress(text(headers, ADDRESS)?.parse().ok()?));
     if text(headers, SECURE) == Some("true") {
         builder = builder.extension(Secure);
@@ -198,18 +199,10 @@ fn unwrapped(request: Request) -> Option<Request> {
     builder.body(body).ok()
 }
 
-/// Makes `routes` refuse requests, before any effect, while the node has withdrawn and cannot serve them.
-pub fn refusing_when_withdrawn(routes: Router, fitness: Fitness) -> Router {
-    async fn refuse(State(fitness): State<Fitness>, request: Request, next: Next) -> Response {
-        match fitness
-            .withdrawal()
-            .filter(|_| fitness.is_detached() && !ignores_status(&request))
-        {
-            Some(reason) => refusal(&reason),
-            None => next.run(request).await,
-        }
-    }
-    routes.layer(from_fn_with_state(fitness, refuse))
+/// The refusal of `request`, before any effect, while the node has withdrawn and cannot serve it.
+pub fn refusal_when_withdrawn(fitness: &Fitness, request: &Request) -> Option<Response> {
+    let reason = fitness.withdrawal()?;
+    (fitness.is_detached() && !ignores_status(request)).then(|| refusal(&reason))
 }
 
 /// js-sdk 3 takes an error response of the database for a success. The gateway knows how to make it fail.
@@ -259,11 +252,12 @@ mod tests {
         assert_eq!(head(&arrived), before);
         assert_eq!(arrived.extensions().get(), Some(&address));
         assert!(arrived.extensions().get::<Secure>().is_some());
+        assert!(arrived.extensions().get::<Relayed>().is_some());
         assert!(arrived.extensions().get::<FromTrustedProxy>().is_none());
     }
 
-    #[tokio::test]
-    async fn a_wrong_clock_alone_refuses_nothing() {
+    #[test]
+    fn a_wrong_clock_alone_refuses_nothing() {
         use yunbase_base::fitness::{Fault, Verdicts};
 
         for (fault, is_refused) in [
@@ -276,9 +270,9 @@ mod tests {
             (own.is_withdrawn, own.faults) = (true, [(fault, String::new())].into());
             fitness.publish(verdicts);
             assert_eq!(fitness.is_out_of_service(), is_refused);
-            let routes = refusing_when_withdrawn(Router::new(), fitness);
-            let response = routes.oneshot(Request::new(Body::empty())).await.unwrap();
-            assert_eq!(response.headers().contains_key(REFUSED), is_refused);
+            let response = refusal_when_withdrawn(&fitness, &Request::default());
+            let is_marked = response.map(|response| response.headers().contains_key(REFUSED));
+            assert_eq!(is_marked, is_refused.then_some(true));
         }
     }
 

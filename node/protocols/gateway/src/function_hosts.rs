@@ -5,7 +5,7 @@
 //!   functions, other than `/`, get the requests that the site has no file for, except navigations to its fallback page.
 //! * `OPTIONS` on a function's path goes to the function. The node answers a preflight only if the function sends no CORS headers.
 //!
-//! Only this layer knows all pages of a host, so it also lets a function's redirect lead to the site or to another route.
+//! Only this module knows all pages of a host, so it also lets a function's redirect lead to the site or to another route.
 
 mod sdk_calls;
 
@@ -13,10 +13,9 @@ use std::sync::Arc;
 
 use axum::Router;
 use axum::body::Body;
-use axum::extract::{MatchedPath, Request, State};
+use axum::extract::{MatchedPath, Request};
 use axum::http::request::Parts;
 use axum::http::{HeaderValue, Method, StatusCode, header};
-use axum::middleware::{Next, from_fn_with_state};
 use axum::response::Response;
 use tower::ServiceExt as _;
 use yunbase_base::call::KeyDirectory;
@@ -38,62 +37,18 @@ pub(crate) struct AtRoot;
 #[derive(Clone, Copy)]
 struct PastFallback;
 
-struct Hosts {
-    with_sites: Router,
-    without_cors: Router,
-    with_cors: Router,
-    functions: Arc<dyn HttpFunctions>,
-    environments: Arc<dyn KeyDirectory>,
-}
-
-/// Puts this in front of `routes`. `without_cors` and `with_cors` are the routes for apps.
-pub fn with_function_hosts(
-    routes: Router,
-    [without_cors, with_cors]: [Router; 2],
-    functions: Arc<dyn HttpFunctions>,
-    environments: Arc<dyn KeyDirectory>,
-) -> Router {
-    let hosts = Hosts {
-        with_sites: routes.clone().with_state(()),
-        without_cors,
-        with_cors,
-        functions,
-        environments,
-    };
-    routes.layer(from_fn_with_state(Arc::new(hosts), intercept))
-}
-
-async fn intercept(State(hosts): State<Arc<Hosts>>, request: Request, next: Next) -> Response {
-    let (mut parts, mut body) = request.into_parts();
-    // Boxed, so that the requests of apps do not carry these large futures.
-    let is_free = match (&parts.method, parts.uri.path()) {
-        (&Method::POST, "/admin" | "/web") => {
-            hosts.scope_of(&parts).is_some() && !Box::pin(is_sdk_call(&parts, &mut body)).await
-        }
-        _ => is_free(&parts),
-    };
-    let is_moved = is_free && Box::pin(hosts.move_below_root(&mut parts)).await;
-    let is_options = parts.method == Method::OPTIONS && parts.uri.path().starts_with(ROOT);
-    let mut response = if is_moved || is_options {
-        let varies = parts.extensions.get::<PastFallback>().is_some();
-        let mut response = Box::pin(hosts.serve(parts, body)).await;
-        if varies {
-            let accept = HeaderValue::from_static("accept");
-            response.headers_mut().append(header::VARY, accept);
-        }
-        response.extensions_mut().insert(Kind::Functions);
-        response
-    } else {
-        next.run(Request::from_parts(parts, body)).await
-    };
-    if let Some(original) = response.extensions_mut().remove::<Unprefixed>()
-        && Box::pin(hosts.has_page(&original.host, &original.path)).await
-    {
-        response
-            .headers_mut()
-            .insert(header::LOCATION, original.location);
-    }
-    response
+/// The paths of functions on the host names of environments.
+pub struct FunctionHosts {
+    /// The sites in front of the routes for apps.
+    pub with_sites: Router,
+    /// The routes for apps.
+    pub without_cors: Router,
+    /// The same with the node's CORS headers.
+    pub with_cors: Router,
+    /// Finds the function of a path.
+    pub functions: Arc<dyn HttpFunctions>,
+    /// Knows the environments.
+    pub environments: Arc<dyn KeyDirectory>,
 }
 
 /// Whether no route for apps needs this request.
@@ -108,7 +63,40 @@ fn is_free(parts: &Parts) -> bool {
     }
 }
 
-impl Hosts {
+impl FunctionHosts {
+    /// The response of a function, if the request is one of those two kinds. Otherwise the request is unchanged.
+    pub async fn respond(&self, parts: &mut Parts, body: &mut Body) -> Option<Response> {
+        // Boxed, so that the requests of apps do not carry these large futures.
+        let is_free = match (&parts.method, parts.uri.path()) {
+            (&Method::POST, "/admin" | "/web") => {
+                self.scope_of(parts).is_some() && !Box::pin(is_sdk_call(parts, body)).await
+            }
+            _ => is_free(parts),
+        };
+        let is_moved = is_free && Box::pin(self.move_below_root(parts)).await;
+        let is_options = parts.method == Method::OPTIONS && parts.uri.path().starts_with(ROOT);
+        if !is_moved && !is_options {
+            return None;
+        }
+        let mut response = Box::pin(self.serve(parts.clone(), std::mem::take(body))).await;
+        if parts.extensions.get::<PastFallback>().is_some() {
+            let accept = HeaderValue::from_static("accept");
+            response.headers_mut().append(header::VARY, accept);
+        }
+        response.extensions_mut().insert(Kind::Functions);
+        Some(response)
+    }
+
+    /// Removes the prefix that a function's redirect was given, if the host has a page at the original path.
+    pub async fn restore_redirect(&self, response: &mut Response) {
+        if let Some(original) = response.extensions_mut().remove::<Unprefixed>()
+            && Box::pin(self.has_page(&original.host, &original.path)).await
+        {
+            let headers = response.headers_mut();
+            headers.insert(header::LOCATION, original.location);
+        }
+    }
+
     /// The environment whose own host name the request has.
     fn scope_of(&self, parts: &Parts) -> Option<Scope> {
         let env = head::env_of_host(parts).filter(|env| self.environments.has_env(env))?;

@@ -53,9 +53,9 @@ use yunbase_net::large::LargeRequests;
 use yunbase_net::limits::Limits;
 use yunbase_realtime::Tickets;
 
-pub use self::function_hosts::with_function_hosts;
+pub use self::function_hosts::FunctionHosts;
 pub use self::handler::with_traced_sign_ins;
-pub use self::no_store::with_no_store;
+pub use self::no_store::no_store_by_default;
 #[doc(hidden)]
 pub use self::overload::{Control as OverloadControl, Overload, Refusals};
 pub use self::streams::Backends;

@@ -8,30 +8,24 @@ mod claim;
 mod entrance;
 mod refusal;
 
-use std::convert::Infallible;
 use std::future::poll_fn;
 use std::hash::{DefaultHasher, Hash, Hasher as _};
 use std::sync::{Arc, OnceLock};
 use std::task::Poll;
 use std::time::Instant;
 
-use axum::Router;
 use axum::body::Body;
-use axum::extract::{Request, State};
+use axum::extract::Request;
 use axum::http::request::Parts;
 use axum::http::{HeaderValue, Version, header};
-use axum::middleware::{Next, from_fn_with_state};
 use axum::response::Response;
-use axum::routing::Route;
-use futures::future::Either;
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
 use tokio::sync::oneshot;
-use tower::layer::layer_fn;
-use tower::{Service as _, service_fn};
 use yunbase_base::call::Failure;
 use yunbase_load::{Bottleneck, Forecast};
 use yunbase_net::limits::Limits;
+use yunbase_net::middleware::Next;
 
 use self::claim::{Claim, Protocol};
 use self::entrance::{Entrance, JUDGE_AGAIN_AFTER, Sender};
@@ -103,34 +97,6 @@ impl Overload {
     }
 }
 
-async fn serve(State(control): State<Arc<Control>>, request: Request, next: Next) -> Response {
-    let Some(protocol) = Protocol::of(&request) else {
-        return next.run(request).await;
-    };
-    let (mut parts, mut body) = request.into_parts();
-    let start = claim::start_of_body(protocol, &mut body).await;
-    let claim = Claim::of(&control.node.state, protocol, &parts, &start);
-    let ticket = Arc::new(control.ticket(protocol, claim));
-    let function = claim::function_of(&parts).filter(|_| !ticket.env.is_empty());
-    let is_judged = function.is_some();
-    let _entered = match ticket.enter(function).await {
-        Ok(entered) => entered,
-        Err(bottleneck) => return ticket.refusal(&parts, body, bottleneck).await,
-    };
-    if !is_judged {
-        parts.extensions.insert(ticket.clone());
-    }
-    let mut response = next.run(Request::from_parts(parts, body)).await;
-    if !ticket.add_retry_after(&mut response) {
-        ticket
-            .control
-            .entrance
-            .lock()
-            .served(ticket.sender, Instant::now());
-    }
-    response
-}
-
 /// Refuses a call that would wait too long for its function, unless that was judged on arrival.
 pub(crate) fn admit_call(parts: &Parts, env: &str, function: &str) -> Result<(), Failure> {
     let Some(ticket) = parts.extensions.get::<Arc<Ticket>>() else {
@@ -141,49 +107,29 @@ pub(crate) fn admit_call(parts: &Parts, env: &str, function: &str) -> Result<(),
 }
 
 impl Control {
-    /// Puts the queues in front of `routes`.
-    pub fn around(self: Arc<Self>, routes: Router) -> Router {
-        routes.route_layer(from_fn_with_state(self, serve))
-    }
-
-    /// Adds a shortcut for refusals as the outermost layer. The layers above [`Self::around`] cost more than a refusal itself.
-    pub fn with_early_refusals(self: Arc<Self>, routes: Router) -> Router {
-        routes.layer(layer_fn(move |inner: Route| {
-            // A service is cloned for each request, and a clone of a route copies all its layers.
-            let (control, inner) = (self.clone(), Arc::new(inner));
-            service_fn(move |request: Request| {
-                let is_refusing = control
-                    .node
-                    .refusals
-                    .age()
-                    .is_some_and(|age| age < refusal::GAP);
-                let protocol = is_refusing.then(|| Protocol::of(&request)).flatten();
-                let (parts, body) = request.into_parts();
-                match protocol.and_then(|protocol| control.judge_early(protocol, &parts)) {
-                    None => {
-                        Either::Left(Route::clone(&inner).call(Request::from_parts(parts, body)))
-                    }
-                    Some((ticket, bottleneck)) => Either::Right(Box::pin(async move {
-                        Ok::<_, Infallible>(ticket.refusal(&parts, body, bottleneck).await)
-                    })),
-                }
-            })
-        }))
-    }
-
-    /// Leaves out the requests that need CORS headers, and the paths that a site or a function may serve.
-    fn judge_early(
-        self: &Arc<Self>,
-        protocol: Protocol,
-        parts: &Parts,
-    ) -> Option<(Ticket, Bottleneck)> {
-        if !parts.uri.path().starts_with("/v1/") || parts.headers.contains_key(header::ORIGIN) {
-            return None;
+    /// Lets `next` serve `request` in its turn, or refuses it.
+    pub async fn serve(self: &Arc<Self>, request: Request, next: Next) -> Response {
+        let Some(protocol) = Protocol::of(&request) else {
+            return next.run(request).await;
+        };
+        let (mut parts, mut body) = request.into_parts();
+        let start = claim::start_of_body(protocol, &mut body).await;
+        let claim = Claim::of(&self.node.state, protocol, &parts, &start);
+        let ticket = Arc::new(self.clone().ticket(protocol, claim));
+        let function = claim::function_of(&parts).filter(|_| !ticket.env.is_empty());
+        let is_judged = function.is_some();
+        let _entered = match ticket.enter(function).await {
+            Ok(entered) => entered,
+            Err(bottleneck) => return Box::pin(ticket.refusal(&parts, body, bottleneck)).await,
+        };
+        if !is_judged {
+            parts.extensions.insert(ticket.clone());
         }
-        let claim = Claim::of(&self.node.state, protocol, parts, &[]);
-        let ticket = self.clone().ticket(protocol, claim);
-        let bottleneck = ticket.judge(&ticket.env, claim::function_of(parts)).err()?;
-        Some((ticket, bottleneck))
+        let mut response = next.run(Request::from_parts(parts, body)).await;
+        if !ticket.add_retry_after(&mut response) {
+            self.entrance.lock().served(ticket.sender, Instant::now());
+        }
+        response
     }
 
     fn hash(&self, value: impl Hash) -> u64 {
@@ -333,7 +279,6 @@ impl Ticket {
         let mut response = refusal::respond(&node.state, self.protocol, parts, &self.env, failure);
         self.add_retry_after(&mut response);
         let headers = response.headers_mut();
-        headers.insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
         // The idle connections of refused phones must not keep a payment notice from connecting.
         if parts.version <= Version::HTTP_11 && (node.lacks_connections)() {
             headers.insert(header::CONNECTION, HeaderValue::from_static("close"));

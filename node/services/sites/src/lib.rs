@@ -29,6 +29,6 @@ mod tests;
 mod url;
 
 pub use management::closed_to_sites;
-pub use serve::with_sites;
+pub use serve::SiteServer;
 pub use service::SiteService;
 pub use sites::Sites;

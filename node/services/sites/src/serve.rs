@@ -7,10 +7,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use axum::Router;
-use axum::extract::{MatchedPath, Request, State};
+use axum::extract::{MatchedPath, Request};
 use axum::http::request::Parts;
 use axum::http::{HeaderName, HeaderValue, Method, StatusCode, header};
-use axum::middleware::{Next, from_fn_with_state};
 use axum::response::{IntoResponse as _, Response};
 use tokio::sync::Semaphore;
 use yunbase_base::call::{KeyDirectory, Retry};
@@ -19,7 +18,7 @@ use yunbase_base::system_store::Scope;
 use yunbase_base::traffic::Kind;
 use yunbase_files::transfer::TransferState;
 use yunbase_files::{FileRecord, StorageError, StorageResult};
-use yunbase_net::{compression, head};
+use yunbase_net::{compression, head, middleware};
 
 use crate::Sites;
 use crate::headers::{REVALIDATE, default_cache_control, encoding, media_type};
@@ -36,49 +35,12 @@ const CONDITIONS: [HeaderName; 4] = [
     header::RANGE,
 ];
 
-struct Server {
+/// Serves the sites of all environments.
+pub struct SiteServer {
     sites: Arc<Sites>,
     transfers: TransferState,
     environments: Arc<dyn KeyDirectory>,
     requests: Semaphore,
-}
-
-/// Adds sites to `routes`. Requests that are not for a site reach `routes` unchanged.
-pub fn with_sites(
-    routes: Router,
-    sites: Arc<Sites>,
-    transfers: TransferState,
-    environments: Arc<dyn KeyDirectory>,
-) -> Router {
-    let server = Arc::new(Server {
-        sites,
-        transfers,
-        environments,
-        requests: Semaphore::new(REQUESTS_MAX),
-    });
-    routes.layer(from_fn_with_state(server, intercept))
-}
-
-async fn intercept(State(server): State<Arc<Server>>, request: Request, next: Next) -> Response {
-    let (parts, body) = request.into_parts();
-    let env = head::env_of_host(&parts)
-        .filter(|env| is_site_request(&parts) && server.environments.has_env(env));
-    if let Some(env) = env {
-        let scope = Scope {
-            env: env.to_owned(),
-            request_id: request_id(),
-        };
-        // Boxed, so that the requests of apps do not carry this large future.
-        match Box::pin(server.respond(&scope, &parts)).await {
-            Ok(Some(mut response)) => {
-                response.extensions_mut().insert(Kind::Sites);
-                return response;
-            }
-            Ok(None) => {}
-            Err(error) => return failure(&scope, &error),
-        }
-    }
-    next.run(Request::from_parts(parts, body)).await
 }
 
 /// The routes for apps take precedence, except at common page names for which they have no `GET`.
@@ -97,9 +59,55 @@ fn is_site_request(parts: &Parts) -> bool {
     }
 }
 
-impl Server {
+impl SiteServer {
+    /// A server that sends files with `transfers`.
+    pub fn new(
+        sites: Arc<Sites>,
+        transfers: TransferState,
+        environments: Arc<dyn KeyDirectory>,
+    ) -> Arc<Self> {
+        Arc::new(Self {
+            sites,
+            transfers,
+            environments,
+            requests: Semaphore::new(REQUESTS_MAX),
+        })
+    }
+
+    /// Puts the sites in front of `routes`.
+    pub fn around(self: Arc<Self>, routes: Router) -> Router {
+        middleware::around(routes, move |request, next| {
+            let server = self.clone();
+            async move {
+                let (parts, body) = request.into_parts();
+                match server.respond(&parts).await {
+                    Some(response) => response,
+                    None => next.run(Request::from_parts(parts, body)).await,
+                }
+            }
+        })
+    }
+
+    /// `None` if the request is not for a site.
+    pub async fn respond(&self, parts: &Parts) -> Option<Response> {
+        let env = head::env_of_host(parts)
+            .filter(|env| is_site_request(parts) && self.environments.has_env(env))?;
+        let scope = Scope {
+            env: env.to_owned(),
+            request_id: request_id(),
+        };
+        // Boxed, so that the requests of apps do not carry this large future.
+        match Box::pin(self.page(&scope, parts)).await {
+            Ok(mut response) => {
+                response.as_mut()?.extensions_mut().insert(Kind::Sites);
+                response
+            }
+            Err(error) => Some(failure(&scope, &error)),
+        }
+    }
+
     /// `None` if the environment has no site.
-    async fn respond(&self, scope: &Scope, parts: &Parts) -> StorageResult<Option<Response>> {
+    async fn page(&self, scope: &Scope, parts: &Parts) -> StorageResult<Option<Response>> {
         let _permit = self.requests.try_acquire().map_err(|_| {
             StorageError::TooMany("too many concurrent site requests on this node".to_owned())
         })?;

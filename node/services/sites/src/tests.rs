@@ -26,7 +26,7 @@ use yunbase_protocol::proto::sites_server::Sites as _;
 use yunbase_protocol::proto::{self, DeploySiteRequest, SiteCacheRule, SiteFile, SiteSettings};
 use yunbase_protocol::sites::{FILE_BYTES_MAX, FILES_MAX};
 
-use crate::{SiteService, Sites, with_sites};
+use crate::{SiteServer, SiteService, Sites};
 
 struct Fixture {
     stage: Stage,
@@ -50,7 +50,7 @@ impl Fixture {
             .route("/admin", post(|| async { "api" }))
             .route("/auth/{*path}", any(|| async { "api" }))
             .route("/storage/{*path}", any(|| async { "api" }));
-        let routes = with_sites(api, sites.clone(), transfers, map);
+        let routes = SiteServer::new(sites.clone(), transfers, map).around(api);
         Self {
             stage,
             sites,

@@ -4,7 +4,6 @@ use std::io::Read as _;
 
 use flate2::read::GzDecoder;
 use http_body_util::BodyExt as _;
-use tower::ServiceExt as _;
 
 use super::*;
 
@@ -23,12 +22,9 @@ async fn served(pairs: &[(&'static str, &'static str)], body: Body) -> Response 
     let mut response = Response::new(body);
     *response.headers_mut() = headers(pairs);
     allow(&mut response);
-    let once = std::sync::Arc::new(parking_lot::Mutex::new(Some(response)));
-    let handler = move || std::future::ready(once.lock().take().unwrap());
     let request = Request::builder().header("accept-encoding", "gzip");
-    let routes = with_gzip(Router::new().fallback(handler));
-    let response = routes.oneshot(request.body(Body::empty()).unwrap());
-    response.await.unwrap()
+    let gzip = Gzip::of(&request.body(Body::empty()).unwrap());
+    gzip.apply(response).await
 }
 
 fn pieces(sizes: &[usize]) -> impl futures::Stream<Item = std::io::Result<Vec<u8>>> + use<> {

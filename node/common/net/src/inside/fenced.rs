@@ -4,15 +4,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Json;
-use axum::extract::{Request, State};
+use axum::extract::Request;
 use axum::http::StatusCode;
-use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
 use serde_json::json;
 use yunbase_base::functions::fence::{self, Fence};
 use yunbase_base::functions::keys::FunctionKeys;
 
 use crate::head::text;
+use crate::middleware::Next;
 
 /// A request that waits checks its fence this often, which tells the fence whether the cluster is the cause.
 const RECHECK_INTERVAL: Duration = Duration::from_millis(500);
@@ -25,11 +25,7 @@ fn key_id(authorization: &str) -> Option<&str> {
     (authorization.split([' ', '=', '.', '/'])).find(|word| FunctionKeys::is_id(word))
 }
 
-pub(super) async fn serve(
-    State(fence_of): State<FenceOfKey>,
-    request: Request,
-    next: Next,
-) -> Response {
+pub(super) async fn serve(fence_of: FenceOfKey, request: Request, next: Next) -> Response {
     let key = text(request.headers(), "authorization").and_then(key_id);
     let Some(fence) = key.and_then(|id| fence_of(id)) else {
         return next.run(request).await;

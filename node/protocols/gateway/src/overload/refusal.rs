@@ -22,7 +22,7 @@ const OF_FUNCTION: &str =
     "the function gets more calls than it can serve and has not started this one; retry later";
 /// An overload is lasting once refusals have gone on for this long without a gap. Those of a burst end sooner.
 const LASTING_AFTER: Duration = Duration::from_secs(5);
-pub(super) const GAP: Duration = Duration::from_secs(1);
+const GAP: Duration = Duration::from_secs(1);
 /// How often a lasting overload gets an event and a log line.
 const REPORT_EVERY: Duration = Duration::from_secs(600);
 

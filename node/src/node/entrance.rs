@@ -1,0 +1,121 @@
+//! The checks that the request of an app passes between its connection and its handler, in their order.
+//!
+//! Each check is a call in one of the functions here, because a layer of its own would allocate and copy for every request.
+
+use std::sync::Arc;
+
+use axum::Router;
+use axum::extract::Request;
+use axum::response::Response;
+use yunbase_base::fitness::Fitness;
+use yunbase_gateway::{Backends, FunctionHosts, OverloadControl, no_store_by_default};
+use yunbase_net::compression::Gzip;
+use yunbase_net::head::PublicUrl;
+use yunbase_net::middleware::{self, Next};
+use yunbase_net::relay::{self, Relay};
+use yunbase_sites::SiteServer;
+use yunbase_wechat::Wechat;
+
+use super::notes::MissingPaths;
+
+/// Applies the defaults of all responses of a port: no cache stores them, and those that allow it are compressed.
+pub(super) fn with_response_defaults(routes: Router) -> Router {
+    middleware::around(routes, |request, next| {
+        let (gzip, response) = (Gzip::of(&request), next.run(request));
+        async move {
+            let mut response = response.await;
+            no_store_by_default(&mut response);
+            gzip.apply(response).await
+        }
+    })
+}
+
+/// Decides who serves a request: another node, a function at the root of its host, a site, or the routes for apps.
+pub(super) struct Entrance {
+    pub(super) relay: Arc<Relay>,
+    pub(super) hosts: FunctionHosts,
+    pub(super) sites: Arc<SiteServer>,
+    pub(super) missing_paths: Option<MissingPaths>,
+    pub(super) public_url: Option<PublicUrl>,
+}
+
+impl Entrance {
+    pub(super) fn around(self, routes: Router) -> Router {
+        let entrance = Arc::new(self);
+        middleware::around(routes, move |request, next| {
+            entrance.clone().serve(request, next)
+        })
+    }
+
+    async fn serve(self: Arc<Self>, request: Request, next: Next) -> Response {
+        if let Some(peer) = self.relay.target(&request) {
+            return Box::pin(self.relay.send(peer, request)).await;
+        }
+        let (mut parts, mut body) = request.into_parts();
+        if let Some(url) = &self.public_url {
+            parts.extensions.insert(url.clone());
+        }
+        let watched = (self.missing_paths.as_ref()).and_then(|paths| paths.watch(&parts));
+        let mut response = if let Some(response) = self.hosts.respond(&mut parts, &mut body).await {
+            response
+        } else if let Some(response) = self.sites.respond(&parts).await {
+            response
+        } else {
+            next.run(Request::from_parts(parts, body)).await
+        };
+        self.hosts.restore_redirect(&mut response).await;
+        if let Some(watched) = watched {
+            watched.record_if_missing(&response);
+        }
+        response
+    }
+}
+
+/// Decides whether and when this node serves a request for the routes of apps. It follows CORS, so that a page can read a refusal.
+pub(super) struct Admission {
+    pub(super) fitness: Fitness,
+    pub(super) overload: Arc<OverloadControl>,
+    pub(super) needs: Needs,
+}
+
+impl Admission {
+    pub(super) fn around(self, routes: Router) -> Router {
+        let admission = Arc::new(self);
+        middleware::around_matched(routes, move |request, next| {
+            admission.clone().serve(request, next)
+        })
+    }
+
+    async fn serve(self: Arc<Self>, mut request: Request, next: Next) -> Response {
+        if let Some(refusal) = relay::refusal_when_withdrawn(&self.fitness, &request) {
+            return refusal;
+        }
+        self.needs.add_to(&mut request);
+        self.overload.serve(request, next).await
+    }
+}
+
+/// What the gateway's handlers take from the extensions of a request.
+#[derive(Clone)]
+pub(super) struct Needs {
+    pub(super) backends: Arc<Backends>,
+    pub(super) wechat: Arc<Wechat>,
+}
+
+impl Needs {
+    /// For the requests of this node's functions, which pass none of the checks above.
+    pub(super) fn around(self, routes: Router, public_url: Option<PublicUrl>) -> Router {
+        middleware::around(routes, move |mut request, next| {
+            self.add_to(&mut request);
+            if let Some(url) = &public_url {
+                request.extensions_mut().insert(url.clone());
+            }
+            next.run(request)
+        })
+    }
+
+    fn add_to(&self, request: &mut Request) {
+        request.extensions_mut().insert(self.backends.clone());
+        request.extensions_mut().insert(self.wechat.clone());
+    }
+}
