@@ -229,7 +229,19 @@ impl Group {
             let reason = QUARANTINED.to_owned();
             return Err(ReadError::Unavailable { reason });
         }
+        if self.inner.reads.sole_member.is_current(&self.inner.raft) {
+            GroupCounters::add(&self.inner.counters.reads, 1);
+            // A loop of reads must not keep its thread.
+            tokio::task::coop::consume_budget().await;
+            return Ok(self.inner.state.applied_index());
+        }
         self.inner.reads.barrier(barrier, deadline).await
+    }
+
+    /// Whether the local state reflects every acknowledged command without a barrier, because the group has no other member.
+    #[doc(hidden)]
+    pub fn is_always_current(&self) -> bool {
+        !self.is_quarantined() && self.inner.reads.sole_member.is_current(&self.inner.raft)
     }
 
     /// Another member of this group.
@@ -302,6 +314,9 @@ impl Group {
         expected: MembershipVersion,
         deadline: Instant,
     ) -> BoxFuture<'_, Result<Members, MembershipError>> {
+        if matches!(change, MembershipChange::AddLearner(..)) {
+            self.inner.reads.sole_member.end();
+        }
         Box::pin(
             async move { membership::change(&self.inner.raft, change, expected, deadline).await },
         )

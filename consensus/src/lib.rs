@@ -67,6 +67,7 @@ mod records;
 mod sim_network;
 mod snapshot;
 mod snapshot_transfer;
+mod sole_member;
 mod state_machine;
 mod state_machine_store;
 mod status;

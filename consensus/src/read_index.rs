@@ -24,6 +24,7 @@ use crate::mutant;
 use crate::peer_network::Lane;
 use crate::raft::RaftHandle;
 use crate::raft_network::{GroupPeer, PeerContext};
+use crate::sole_member::SoleMember;
 use crate::types::{GroupId, NodeId, Peer};
 use crate::wire::{Reason, RequestBody, ResponseBody, proto};
 
@@ -65,6 +66,7 @@ pub(crate) struct ReadIndex {
     room: Arc<SharedRoom>,
     /// As of the last append or heartbeat received.
     leader_uses_reserve: AtomicBool,
+    pub(crate) sole_member: SoleMember,
 }
 
 impl ReadIndex {
@@ -99,6 +101,7 @@ impl ReadIndex {
                 commit_wanted,
                 room,
                 leader_uses_reserve: AtomicBool::new(false),
+                sole_member: SoleMember::default(),
             },
             tasks,
         )
@@ -121,7 +124,7 @@ impl ReadIndex {
             }
         };
         match tokio::time::timeout_at(deadline, attempts).await {
-            Ok(result) => result,
+            Ok(result) => result.inspect(|_| self.sole_member.passed_barrier(&self.raft)),
             Err(_) => Err(ReadError::Unavailable {
                 reason: self.obstacle(),
             }),

@@ -110,6 +110,11 @@ impl StateMachineStore {
         &self.shared.snapshots
     }
 
+    /// The last entry that the state reflects. Unlike openraft's metrics, it never lags behind a reply.
+    pub(crate) fn applied_index(&self) -> u64 {
+        (self.shared.progress.lock().last_applied).map_or(0, |applied| applied.index)
+    }
+
     /// Bytes of commands applied since this was opened.
     pub(crate) fn applied_bytes(&self) -> u64 {
         self.shared.applied_bytes.load(Ordering::Relaxed)

@@ -52,6 +52,32 @@ async fn members_join_are_promoted_and_leave() {
     assert_eq!(cluster.converge(group).await, ["a=1", "a=2"]);
 }
 
+/// A learner could show a write before the leader has applied it, so the leader's reads need rounds again.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn only_a_sole_member_reads_without_a_round() {
+    let mut cluster = Cluster::start(1, 1).await;
+    let group = GroupId(0);
+    cluster.put(group, "a=1").await;
+    cluster.kill(1).await;
+    cluster.start_node(1).await;
+    let only = cluster.group(1, group);
+    assert!(!only.is_always_current(), "its log may not be replayed yet");
+    while !only.is_always_current() {
+        only.read_barrier(soon()).await.unwrap();
+    }
+    let rounds = only.metrics().read_rounds;
+    let written = cluster.put(group, "a=2").await;
+    assert!(only.read_barrier(soon()).await.unwrap() >= written.log_index);
+    assert_eq!(only.metrics().read_rounds, rounds);
+
+    cluster.start_node(2).await;
+    let version = only.status().members.version;
+    let added = only.add_learner(2, cluster.peer(2), version, soon());
+    added.await.unwrap();
+    only.read_barrier(soon()).await.unwrap();
+    assert!(only.metrics().read_rounds > rounds && !only.is_always_current());
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn impossible_changes_are_refused() {
     let cluster = Cluster::start(3, 1).await;

@@ -13,7 +13,7 @@ mod tests;
 mod work;
 
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicU8, Ordering::Relaxed};
 use std::time::Duration;
 
 use yunbase_base::scan_threads::ScanThreads;
@@ -28,6 +28,8 @@ pub(crate) use self::work::{Job, Origin};
 
 /// How long a search may run on a request thread. Handing a shorter one to another thread costs more than the search.
 const INLINE_TIME_MAX: Duration = Duration::from_micros(500);
+/// One slow search may only have lost its core for a moment. This many in a row probably wait for the disk.
+const SLOW_IN_A_ROW_MAX: u8 = 3;
 /// CPU time in the first tier: enough for an indexed query, and for the advisor to see what a scan lacks.
 const BRIEF_CPU_MAX: Duration = Duration::from_millis(2);
 /// CPU time at normal priority.
@@ -50,9 +52,8 @@ pub(crate) struct Scans {
     brief_unknown: Arc<Places>,
     medium: Arc<Places>,
     long: Arc<Places>,
-    /// The last plain search took longer than [`INLINE_TIME_MAX`], so the next one goes to a scan thread. While searches wait for
-    /// the disk, they thus stay off the request threads.
-    was_slow: AtomicBool,
+    /// How many of the last plain searches took longer than [`INLINE_TIME_MAX`].
+    slow_in_a_row: AtomicU8,
 }
 
 impl Scans {
@@ -74,7 +75,20 @@ impl Scans {
             brief_unknown: Places::new(per_core),
             medium: Places::new(per_core),
             long: Places::new(COSTLY_PLACES),
-            was_slow: false.into(),
+            slow_in_a_row: 0.into(),
         })
+    }
+
+    /// Whether plain searches must stay off the request threads, until one is quick again.
+    fn are_slow(&self) -> bool {
+        self.slow_in_a_row.load(Relaxed) >= SLOW_IN_A_ROW_MAX
+    }
+
+    fn note_plain_search(&self, took: Duration) {
+        let count = match took > INLINE_TIME_MAX {
+            true => self.slow_in_a_row.load(Relaxed).saturating_add(1),
+            false => 0,
+        };
+        self.slow_in_a_row.store(count, Relaxed);
     }
 }

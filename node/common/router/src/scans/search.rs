@@ -193,7 +193,7 @@ impl<J: Job> Search<J> {
             return None;
         }
         self.kept = None;
-        if !self.profile.may_run_inline || work.was_long || self.scans.was_slow.load(Relaxed) {
+        if !self.profile.may_run_inline || work.was_long || self.scans.are_slow() {
             return None;
         }
         let (began, is_cut_off) = (Instant::now(), Cell::new(false));
@@ -202,9 +202,7 @@ impl<J: Job> Search<J> {
             is_cut_off.get()
         };
         let (outcome, took) = work.attempt(&expired, &|| Duration::ZERO);
-        if took > INLINE_TIME_MAX {
-            self.scans.was_slow.store(true, Relaxed);
-        }
+        self.scans.note_plain_search(took);
         (outcome.is_ok() || !is_cut_off.get()).then_some(outcome)
     }
 
@@ -373,7 +371,7 @@ impl<J: Job> Search<J> {
                 });
             }
             if tier == Tier::Brief && profile.may_run_inline && !work.was_long {
-                scans.was_slow.store(took > INLINE_TIME_MAX, Relaxed);
+                scans.note_plain_search(took);
             }
             let keeps_place = tier == Tier::Long && outcome.is_ok();
             (
