@@ -6,7 +6,9 @@
 use std::sync::Arc;
 use std::time::Instant;
 
-use yunbase_base::call::{Call, CallFuture, Caller, Execute, Failure, ReadLevel, Retry};
+use yunbase_base::call::{
+    Call, CallFuture, Caller, Execute, Failure, Found, Lookup, ReadLevel, Retry,
+};
 use yunbase_base::cluster::aliases::{ALIASES, PINNED_ALIASES};
 use yunbase_base::cluster::lifecycle::{DELETED, RESTORED, RESTORES};
 use yunbase_base::cluster::records::{CLUSTER_ENV, ENVIRONMENTS, KEYS, SETTINGS};
@@ -58,6 +60,10 @@ impl Execute for AppliedHere {
             };
             is_applied.then_some(reply).ok_or_else(not_applied)
         })
+    }
+
+    fn find_at_once(&self, lookup: Lookup<'_>) -> Option<Found> {
+        self.inner.find_at_once(lookup)
     }
 }
 

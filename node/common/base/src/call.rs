@@ -209,7 +209,28 @@ pub type CallFuture = Pin<Box<dyn Future<Output = Result<OpReply, Failure>> + Se
 pub trait Execute: Send + Sync + 'static {
     /// Carries out `call`, wherever in the cluster that happens, and answers by its deadline.
     fn execute(&self, call: Call) -> CallFuture;
+
+    /// Reads one of the node's own documents, if this node's replica is known to be as current as `lookup` asks. `None` leaves the
+    /// read, and any error, to [`Self::execute`].
+    #[doc(hidden)]
+    fn find_at_once(&self, _lookup: Lookup<'_>) -> Option<Found> {
+        None
+    }
 }
+
+/// A read of a system collection by `_id`.
+#[doc(hidden)]
+#[derive(Clone, Copy)]
+pub struct Lookup<'a> {
+    pub env: &'a str,
+    pub collection: &'a str,
+    pub id: &'a str,
+    pub level: ReadLevel,
+}
+
+/// The document of a [`Lookup`], if it exists.
+#[doc(hidden)]
+pub type Found = Option<bson::RawDocumentBuf>;
 
 /// Prefixes of the names of system collections.
 const SYSTEM_PREFIXES: [&str; 2] = ["_sys.", "_cluster."];

@@ -16,7 +16,7 @@ use serde::de::DeserializeOwned;
 use yunbase_docdb_core::op::{FindOp, Op, OpReply, UpdateOp};
 
 pub use self::changes::{Changes, Kept};
-use crate::call::{Call, Caller, Execute, Failure, ReadLevel, Retry};
+use crate::call::{Call, Caller, Execute, Failure, Lookup, ReadLevel, Retry};
 use crate::error_code::ErrorCode;
 pub use layout::{Index, Layout};
 use layout::{LaidOut, Layouts};
@@ -119,6 +119,17 @@ impl SystemStore {
         id: &str,
         level: ReadLevel,
     ) -> Result<Option<RawDocumentBuf>, Failure> {
+        let lookup = Lookup {
+            env: &scope.env,
+            collection,
+            id,
+            level,
+        };
+        // A loop of reads must not keep its thread.
+        tokio::task::coop::consume_budget().await;
+        if let Some(found) = self.execute.find_at_once(lookup) {
+            return Ok(found);
+        }
         let find = FindOp {
             filter: rawdoc! { "_id": id },
             limit: Some(1),

@@ -4,7 +4,9 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use yunbase_base::call::{Call, Failure, ReadLevel, Retry, SessionSequence};
+use yunbase_base::call::{
+    Call, Failure, Found, Lookup, ReadLevel, Retry, SessionSequence, is_system,
+};
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::fitness::Fitness;
 use yunbase_base::functions::fence;
@@ -27,6 +29,21 @@ const RETRY_PAUSE_MAX: Duration = Duration::from_millis(200);
 pub(crate) const ATTEMPT_TIMEOUT: Duration = Duration::from_millis(3000);
 
 impl Router {
+    /// The part of [`Self::read`] that needs no waiting. Each request of an end user begins with such a read, of her session.
+    pub(crate) fn find_at_once(&self, lookup: Lookup<'_>) -> Option<Found> {
+        let (env, collection) = (lookup.env, lookup.collection);
+        let local = self.group(self.map.get().group_of(env)?)?;
+        let is_current = match lookup.level {
+            ReadLevel::Stale => self.lives_here(&local),
+            ReadLevel::Lease | ReadLevel::Linearizable => {
+                self.keeps_up(&local) && local.needs_no_barrier(env)
+            }
+        };
+        // Other collections are counted in the figures of their environment.
+        (is_current && is_system(collection))
+            .then(|| local.database().document(env, collection, lookup.id).ok())?
+    }
+
     pub(crate) async fn read(
         &self,
         mut group: GroupId,

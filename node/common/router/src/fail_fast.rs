@@ -1,7 +1,9 @@
 //! The router as HTTP clients use it. While this node is cut off from the majority of a group, their requests fail with
 //! a retryable error instead of waiting for their deadline.
 
-use yunbase_base::call::{Call, CallFuture, Caller, Execute, Failure, ReadLevel, Retry};
+use yunbase_base::call::{
+    Call, CallFuture, Caller, Execute, Failure, Found, Lookup, ReadLevel, Retry,
+};
 use yunbase_base::transact::{Step, Transact, TransactionCall};
 
 use crate::{Leaders as _, RouterHandle};
@@ -24,6 +26,10 @@ impl Execute for FailFast {
         };
         let request = self.0.execute(call);
         Box::pin(async move { contact.unless_isolated(retry, || request).await })
+    }
+
+    fn find_at_once(&self, lookup: Lookup<'_>) -> Option<Found> {
+        self.0.find_at_once(lookup)
     }
 }
 

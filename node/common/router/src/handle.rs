@@ -4,7 +4,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Instant;
 
-use yunbase_base::call::{Call, CallFuture, Caller, Execute, Failure};
+use yunbase_base::call::{Call, CallFuture, Caller, Execute, Failure, Found, Lookup};
 use yunbase_base::transact::{Step, Transact, TransactionCall};
 
 use crate::forward::Leader;
@@ -26,6 +26,10 @@ impl Execute for RouterHandle {
         };
         let run = requester.scope(async move { router.run(call).await });
         Box::pin(author::scope(author, run))
+    }
+
+    fn find_at_once(&self, lookup: Lookup<'_>) -> Option<Found> {
+        self.0.find_at_once(lookup)
     }
 }
 

@@ -14,6 +14,7 @@ use std::path::Path;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::sync::{Arc, Weak};
 
+use bson::RawDocumentBuf;
 use parking_lot::{Mutex, MutexGuard, RwLock};
 
 use crate::catalog::{Access, Catalog, Collection, IndexState};
@@ -34,6 +35,7 @@ use crate::query::Budget;
 use crate::read::Snapshot;
 use crate::state::{Counters, State};
 use crate::total::TotalState;
+use crate::write::encode_id;
 use crate::{apply, expiry, history, manage, mutant, point_read};
 
 /// A hash of all content, and the `progress` that it belongs to.
@@ -331,6 +333,29 @@ impl Database {
             return answer;
         }
         self.with_snapshot(budget, now_ms, |snapshot| snapshot.read(env, op))
+    }
+
+    /// The document with the `_id` `id`, as a find for it would return it. A missing collection has none.
+    #[doc(hidden)]
+    pub fn document(
+        &self,
+        env: &str,
+        collection: &str,
+        id: &str,
+    ) -> Result<Option<RawDocumentBuf>> {
+        self.check_poison()?;
+        let collection = {
+            let catalog = self.published.read_recursive();
+            catalog.residences.check(env)?;
+            catalog.get(env, collection).map(|found| found.id)
+        };
+        let Some(collection) = collection else {
+            return Ok(None);
+        };
+        let document = point_read::stored(&*self.store, collection, &encode_id(id.into())?);
+        // The document may be missing only because the environment has just moved away.
+        self.published.read_recursive().residences.check(env)?;
+        document
     }
 
     fn collection(&self, env: &str, name: &str) -> Result<Arc<Collection>> {

@@ -3,13 +3,13 @@
 //! A single read of the store is consistent by itself. Whatever is not exactly this shape takes the
 //! general way and gives the same answer.
 
-use bson::{RawBsonRef, RawDocument};
+use bson::{RawBsonRef, RawDocument, RawDocumentBuf};
 
 use crate::catalog::Collection;
 use crate::error::Result;
 use crate::filter::Filter;
 use crate::guard::{Guard, denied};
-use crate::keys;
+use crate::keys::{self, CollectionId};
 use crate::kv::{Family, Store};
 use crate::op::{FindOp, OpReply};
 use crate::projection::Projection;
@@ -50,19 +50,28 @@ pub(crate) fn read(
         Projection::for_query(projection, &Filter::everything(), now_ms)
     })?;
     let mut documents = Vec::new();
-    if let Some(bytes) = store.get(Family::Docs, &keys::document(collection.id, id))? {
-        let document = stored_document(bytes)?;
-        if may_see(&document, &collection.name, guard, now_ms)? {
-            documents.push(match projection {
-                Some(projection) => projection.apply(&document)?,
-                None => document,
-            });
-        }
+    if let Some(document) = stored(store, collection.id, id)?
+        && may_see(&document, &collection.name, guard, now_ms)?
+    {
+        documents.push(match projection {
+            Some(projection) => projection.apply(&document)?,
+            None => document,
+        });
     }
     Ok(OpReply::Found {
         documents,
         next: Vec::new(),
     })
+}
+
+/// The document with this encoded `_id`.
+pub(crate) fn stored(
+    store: &dyn Store,
+    collection: CollectionId,
+    id: &[u8],
+) -> Result<Option<RawDocumentBuf>> {
+    let bytes = store.get(Family::Docs, &keys::document(collection, id))?;
+    bytes.map(stored_document).transpose()
 }
 
 /// Whether the guard shows the document; refuses one that it shows but forbids.

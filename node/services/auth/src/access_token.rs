@@ -17,7 +17,7 @@ use crate::limits::AuthLimits;
 use crate::records::{SessionRecord, UserRecord};
 use crate::sessions::{equal, session_ended, token_hash};
 use crate::store::Scope;
-use crate::verified_tokens::VerifiedTokens;
+use crate::verified_tokens::{Verified, VerifiedTokens};
 
 /// Who gives out the tokens.
 const ISSUER: &str = "yunbase";
@@ -85,7 +85,7 @@ impl Auth {
             Err(error) if error.reason == Reason::TokenExpired => {
                 self.restored_claims(scope, token).await?.ok_or(error)?
             }
-            proved => proved?,
+            proved => proved?.claims.clone(),
         };
         verifier.check_time(&claims, scope.now_ms)?;
         let session = self.live_session(scope, &claims.sid).await?;
@@ -141,19 +141,19 @@ impl AccessTokens {
         }
     }
 
-    /// The claims of a token that this environment has signed, however long ago.
-    pub(super) fn prove(&self, env: &str, token: &str) -> AuthResult<Claims> {
+    /// A token that this environment has signed, however long ago.
+    pub(super) fn prove(&self, env: &str, token: &str) -> AuthResult<Arc<Verified>> {
         if token.len() > self.limits.access_token_bytes_max {
             return Err(refused());
         }
         let map = self.map.get();
         let keys = map.signing_keys.get(env);
-        let claims = keys.and_then(|keys| self.verified.claims(token, keys));
-        let claims = claims.ok_or_else(|| self.unverified(env, token))?;
-        if claims.iss != ISSUER || claims.aud != env {
+        let verified = keys.and_then(|keys| self.verified.verify(token, keys));
+        let verified = verified.ok_or_else(|| self.unverified(env, token))?;
+        if verified.claims.iss != ISSUER || verified.claims.aud != env {
             return Err(refused());
         }
-        Ok(claims)
+        Ok(verified)
     }
 
     /// The refusal of a token that none of the keys has signed. One from before a restore may be from the cluster that made the
@@ -196,14 +196,9 @@ impl AccessTokens {
 
 impl TokenVerifier for AccessTokens {
     fn verify(&self, env: &str, token: &str, now_ms: i64) -> Result<Arc<EndUser>, Failure> {
-        let claims = self.prove(env, token)?;
-        self.check_time(&claims, now_ms)?;
-        Ok(Arc::new(EndUser {
-            uid: claims.sub,
-            openid: claims.openid,
-            login_type: login_type_of(&claims.login_type),
-            session: claims.sid,
-        }))
+        let verified = self.prove(env, token)?;
+        self.check_time(&verified.claims, now_ms)?;
+        Ok(verified.user.clone())
     }
 }
 

@@ -406,7 +406,7 @@ impl Auth {
                 session.id
             }
             None => match self.verifier().prove(&scope.env, token) {
-                Ok(claims) => claims.sid,
+                Ok(verified) => verified.claims.sid.clone(),
                 Err(_) => return Ok(()),
             },
         };

@@ -28,7 +28,6 @@ use crate::calls::{Parts, Resolved, is_client, scope_of};
 use crate::handlers::Handler;
 use crate::identity::is_openid_optional;
 use crate::record::{LogRecord, VersionRecord};
-use crate::registry::worker_prefix;
 
 /// Tells the worker that a user calls a handler, so that the members of WeChat's events are undefined; see `openid.js`.
 const WITHOUT_NOTICE: &str = "YUNBASE_CALL_WITHOUT_NOTICE";
@@ -124,15 +123,7 @@ impl Parts {
         if is_guarded_by_source(policy, function) {
             return self.closed_by_source(scope, version).await;
         }
-        let key = worker_prefix(&scope.env, function);
-        let sends_codes = match self.code_senders.get(&key) {
-            Some(known) => known,
-            None => {
-                let found = Box::pin(self.registry.sends_codes(scope, function)).await?;
-                self.code_senders.insert(key, found);
-                found
-            }
-        };
+        let sends_codes = self.registry.sends_codes(scope, function).await?;
         Ok(sends_codes.then_some(Handler::CodeSender))
     }
 

@@ -11,7 +11,6 @@ use std::sync::{Arc, OnceLock, Weak};
 use std::time::{Duration, Instant};
 
 use futures::future::BoxFuture;
-use moka::sync::Cache;
 use yunbase_base::admission::Admission;
 use yunbase_base::call::{Caller, Failure, Retry};
 use yunbase_base::clock::Clock;
@@ -81,8 +80,6 @@ pub(crate) struct Parts {
     pub(crate) others: Arc<PeerClient>,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) node: u64,
-    /// Whether a function sends sign-in codes, by [`worker_prefix`].
-    pub(crate) code_senders: Cache<String, bool>,
     pub(crate) receivers: Receivers,
     pub(crate) legacy: legacy::Recent,
     pub(crate) admission: OnceLock<Arc<dyn Admission>>,

@@ -18,13 +18,13 @@ pub(crate) use self::shape::Shape;
 use crate::registry::Registry;
 
 const SENDERS: &str = "_sys.code_senders";
+/// The ids of the records in [`SENDERS`].
+const CODE_CHANNELS: [&str; 2] = ["email", "sms"];
 const PUSH_APPS: &str = "_sys.wechat_push";
 /// Has a record `callback/FUNCTION` for as long as any order names that function.
 const ORDERS: &str = "_sys.pay_orders";
 
 const RECENT_MAX: u64 = 10_000;
-/// Spares a busy function the reads, and delays a change no more than replication does.
-pub(crate) const RECENT_LIFE: Duration = Duration::from_millis(50);
 
 /// A cache of what was found out about functions or environments within `life`.
 pub(crate) fn recent<V: Clone + Send + Sync + 'static>(life: Duration) -> Cache<String, V> {
@@ -89,8 +89,17 @@ impl Registry {
     }
 
     pub(crate) async fn sends_codes(&self, scope: &Scope, function: &str) -> Result<bool, Failure> {
-        let sender = matching(rawdoc! { "provider": "function", "function": function });
-        Ok(!self.documents(scope, SENDERS, sender).await?.is_empty())
+        for channel in CODE_CHANNELS {
+            if let Some(sender) = self.document(scope, SENDERS, channel).await?
+                && sender
+                    .get_str("provider")
+                    .is_ok_and(|one| one == "function")
+                && sender.get_str("function").is_ok_and(|one| one == function)
+            {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     /// The functions that push routes name.

@@ -20,12 +20,14 @@ use yunbase_base::system_store::Scope;
 use self::callbacks::{Named, takes_notices};
 use self::mentions::{Mentions, Sign};
 use crate::calls::Parts;
-use crate::handlers::{Handler, RECENT_LIFE, recent};
+use crate::handlers::{Handler, recent};
 use crate::record::VersionRecord;
 use crate::registry::worker_prefix;
 
 /// Finding the callbacks that code names takes a read for each function.
 const NAMED_LIFE: Duration = Duration::from_secs(2);
+/// Spares a busy function the reads, and delays a change no more than replication does.
+const RECENT_LIFE: Duration = Duration::from_millis(50);
 
 impl Handler {
     fn is_source_tested_by(self, code: &Mentions) -> bool {

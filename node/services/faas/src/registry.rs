@@ -137,6 +137,17 @@ impl Registry {
         Ok(self.store.find(scope, collection, find, level).await?.0)
     }
 
+    /// Likewise, for one document.
+    pub(crate) async fn document(
+        &self,
+        scope: &Scope,
+        collection: &str,
+        id: &str,
+    ) -> Result<Option<RawDocumentBuf>, Failure> {
+        let level = self.read_level(scope);
+        self.store.document(scope, collection, id, level).await
+    }
+
     /// The longest path of a function that matches `path`.
     pub(crate) async fn route(
         &self,

@@ -41,7 +41,6 @@ use crate::deployed::{Deployed, describe};
 use crate::engine::{Engine, EngineOptions};
 use crate::fences::{Fences, isolation_of};
 use crate::first_attempts::FirstAttempts;
-use crate::handlers;
 use crate::hosts::{self, Hosts};
 use crate::identity::Identities;
 use crate::in_use::InUse;
@@ -210,7 +209,6 @@ impl NodeFunctions {
             others: others.clone(),
             clock,
             node,
-            code_senders: handlers::recent(handlers::RECENT_LIFE),
             receivers: Receivers::new(store.clone()),
             legacy: crate::legacy::Recent::default(),
             admission: OnceLock::new(),

@@ -130,7 +130,6 @@ impl Kit {
             others: others.clone(),
             clock: documents.clone(),
             node: 1,
-            code_senders: crate::handlers::recent(crate::handlers::RECENT_LIFE),
             receivers: crate::access::Receivers::new(store.clone()),
             legacy: crate::legacy::Recent::default(),
             admission: std::sync::OnceLock::new(),

@@ -19,6 +19,18 @@ use crate::scans::{Job, Profile, Search};
 use crate::{cursors, requester};
 
 impl GroupRuntime {
+    /// Whether the replica is known to reflect every write to `env` that the current request must see.
+    pub(crate) fn needs_no_barrier(&self, env: &str) -> bool {
+        let is_confirmed = |since| self.confirmations.has(env, since);
+        let is_current = shared_barrier::has_passed(self.id())
+            || self.group.is_always_current()
+            || shared_barrier::backdated_to().is_some_and(is_confirmed);
+        if is_current {
+            shared_barrier::pass(self.id());
+        }
+        is_current
+    }
+
     /// Carries out a read on this node's replica; `request_id` is what it is remembered by should it be costly.
     pub async fn read(
         &self,
@@ -42,13 +54,7 @@ impl GroupRuntime {
                 None
             }
             ReadLevel::Stale => None,
-            _ if shared_barrier::has_passed(self.id()) => None,
-            _ if shared_barrier::backdated_to()
-                .is_some_and(|since| self.confirmations.has(env, since)) =>
-            {
-                shared_barrier::pass(self.id());
-                None
-            }
+            _ if self.needs_no_barrier(env) => None,
             ReadLevel::Lease => Some(Barrier::Lease),
             ReadLevel::Linearizable => Some(Barrier::Quorum),
         };
