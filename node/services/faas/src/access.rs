@@ -16,7 +16,6 @@ use yunbase_base::functions::call::FunctionCall;
 use yunbase_base::policy::callers::{USERS, USERS_ANY_EVENT, WECHAT};
 use yunbase_base::policy::{Compatibility, INVOKE_DEFAULT, INVOKE_TRIGGERED, Policy};
 use yunbase_base::system_store::Scope;
-use yunbase_functions::Invocation;
 use yunbase_insight::traces::{CONDITION, USER_INFO};
 
 pub(crate) use self::declarations::DeployedFunctions;
@@ -26,7 +25,7 @@ pub(crate) use self::rule::Initiator;
 use self::rule::{Link, Verdict};
 use crate::calls::{Parts, Resolved, is_client, scope_of};
 use crate::handlers::Handler;
-use crate::identity::is_openid_optional;
+use crate::identity::{Prepared, is_openid_optional};
 use crate::record::{LogRecord, VersionRecord};
 
 /// Tells the worker that a user calls a handler, so that the members of WeChat's events are undefined; see `openid.js`.
@@ -133,7 +132,7 @@ impl Parts {
         call: &FunctionCall,
         resolved: &Resolved,
         deadline: Instant,
-    ) -> Result<Invocation, Failure> {
+    ) -> Result<Prepared, Failure> {
         let (runnable, sender) = (&*resolved.runnable, resolved.sender.as_deref());
         let (function, policy) = (
             &call.function,
@@ -166,14 +165,14 @@ impl Parts {
                 || (!is_optional && self.reads_id_in_event(&call.env, &runnable.version).await?))
         };
         let built = (self.identities).invocation(call, runnable, keeps_claim, wraps_info, deadline);
-        let (mut invocation, has_lost_claim) = built.await?;
-        if let Some(sender) = sender.filter(|_| has_lost_claim) {
+        let mut prepared = built.await?;
+        if let Some(sender) = sender.filter(|_| prepared.has_lost_claim) {
             let problem = "`openId` and `appId` were removed from `userInfo`, because a user may have chosen them";
             self.trace_refusal(call, USER_INFO, &refusal(problem, function, sender));
         }
-        (invocation.identity)
+        (prepared.invocation.identity)
             .extend(without_notice.map(|value| (WITHOUT_NOTICE, value.to_owned())));
-        Ok(invocation)
+        Ok(prepared)
     }
 
     /// Lets `doctor` name a function whose undefined condition was refused. The function may have caught and logged the error.

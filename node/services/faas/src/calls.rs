@@ -273,8 +273,8 @@ impl Calls {
             parts.packages.ready(&call.env, &runnable.version).await?;
             parts.invocation(call, resolved, deadline).await
         };
-        let invocation = match invocation.await {
-            Ok(invocation) => invocation,
+        let (invocation, _key) = match invocation.await {
+            Ok(prepared) => (prepared.invocation, prepared.key),
             Err(failure) => return Ran::Answered(Err(failure)),
         };
         if let Some(fence) = fence {

@@ -21,7 +21,7 @@ use yunbase_base::call::{Caller, EndUser, Failure, LoginType, Retry};
 use yunbase_base::clock::Clock;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::call::{FunctionCall, Source};
-use yunbase_base::functions::keys::{FunctionKeys, Grant, IssuedKey, Right};
+use yunbase_base::functions::keys::{FunctionKeys, Grant, KeyInUse, Right};
 use yunbase_base::policy::Compatibility;
 use yunbase_functions::Invocation;
 
@@ -57,6 +57,15 @@ pub(crate) fn key_ids(invocation: &Invocation) -> impl Iterator<Item = &str> {
     names.filter_map(|name| invocation.identity.get(name)?.split('.').next())
 }
 
+/// What a worker is given for a call.
+pub(crate) struct Prepared {
+    pub(crate) invocation: Invocation,
+    /// Keep it until the call has ended.
+    pub(crate) key: KeyInUse,
+    /// Whether ids were removed from the event's `userInfo`.
+    pub(crate) has_lost_claim: bool,
+}
+
 /// Builds function calls from the requests that endpoints receive.
 #[derive(Clone)]
 pub(crate) struct Identities {
@@ -88,9 +97,9 @@ impl Identities {
         }
     }
 
-    /// What a worker is given for `call`, which may take until `deadline`, and whether ids were removed from its `userInfo`.
+    /// Prepares `call`, which may take until `deadline`.
     ///
-    /// With `keeps_claim`, those of a caller without an OPENID stay. `wraps_info` is asked whether to make an object of a WeChat
+    /// With `keeps_claim`, the ids in the `userInfo` of a caller without an OPENID stay. `wraps_info` is asked whether to make an object of a WeChat
     /// user's `userInfo` that is none.
     pub(crate) async fn invocation(
         &self,
@@ -99,7 +108,7 @@ impl Identities {
         keeps_claim: bool,
         wraps_info: impl Future<Output = Result<bool, Failure>>,
         deadline: Instant,
-    ) -> Result<(Invocation, bool), Failure> {
+    ) -> Result<Prepared, Failure> {
         let payer = payer::of(call);
         let user = match &call.caller {
             Caller::User(user) => Some(&**user),
@@ -142,16 +151,13 @@ impl Identities {
             }
             (grant.right.user, grant.source) = (None, UNKNOWN_SOURCE.to_owned());
         }
-        let key = self.issue(&grant, call)?;
-        identity.insert("TENCENTCLOUD_SECRETID", key.id);
-        identity.insert("TENCENTCLOUD_SECRETKEY", key.secret);
         if user.is_none() && is_privileged(call, &grant.source) {
             identity.insert(PRIVILEGED, "true".to_owned());
         }
-        grant.right.user = None;
-        UNKNOWN_SOURCE.clone_into(&mut grant.source);
-        let key = self.issue(&grant, call)?;
-        identity.insert(KEY_WITHOUT_CALLER, format!("{}.{}", key.id, key.secret));
+        let key = self.issue_keys(grant, call, &mut identity).ok_or_else(|| {
+            let message = "this node has not loaded the cluster configuration yet; retry later";
+            Failure::new(ErrorCode::ResourceNotInitial, message, Retry::Safe)
+        })?;
         let info = match wechat_user.map(|user| with_identity(text, user, &known)) {
             Some(Identified::Extended(info)) => Some(info),
             Some(Identified::Wrapped(info)) => wraps_info.await?.then_some(info),
@@ -166,7 +172,11 @@ impl Identities {
             identity,
             deadline,
         };
-        Ok((invocation, has_lost_claim))
+        Ok(Prepared {
+            invocation,
+            key,
+            has_lost_claim,
+        })
     }
 
     pub(crate) fn initiator(&self, call: &FunctionCall) -> Initiator {
@@ -183,12 +193,29 @@ impl Identities {
         }
     }
 
-    fn issue(&self, grant: &Grant, call: &FunctionCall) -> Result<IssuedKey, Failure> {
-        let key = (self.keys).issue_to(Some(&call.function), grant, Some(&call.request_id));
-        key.ok_or_else(|| {
-            let message = "this node has not loaded the cluster configuration yet; retry later";
-            Failure::new(ErrorCode::ResourceNotInitial, message, Retry::Safe)
-        })
+    /// Adds the call's key to `identity`, and one without its caller.
+    fn issue_keys(
+        &self,
+        grant: Grant,
+        call: &FunctionCall,
+        identity: &mut BTreeMap<&'static str, String>,
+    ) -> Option<KeyInUse> {
+        let (function, id) = (call.function.as_str(), call.request_id.as_str());
+        let without_caller = Grant {
+            right: Right {
+                env: call.env.clone(),
+                user: None,
+                ..grant.right
+            },
+            source: UNKNOWN_SOURCE.to_owned(),
+            openapi: grant.openapi.clone(),
+        };
+        let key = (self.keys).issue_to(Some(function), &without_caller, Some(id))?;
+        identity.insert(KEY_WITHOUT_CALLER, [key.id, key.secret].join("."));
+        let (key, in_use) = self.keys.issue_in_use(function, grant, id)?;
+        identity.insert("TENCENTCLOUD_SECRETID", key.id);
+        identity.insert("TENCENTCLOUD_SECRETKEY", key.secret);
+        Some(in_use)
     }
 
     /// The source of the call chain. A nested call reads it from the calling function's key.

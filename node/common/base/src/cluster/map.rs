@@ -23,6 +23,7 @@ use super::records::{
 use super::refresh::Loaded;
 use crate::call::{KeyDirectory, SecretKey};
 use crate::fitness::Fitness;
+use crate::functions::keys::KeysInUse;
 use crate::master_key::{self, AUTHORITY_PLACE, JOIN_PLACE, MasterKey, MasterKeyError, key_place};
 use crate::policy::Policy;
 use crate::token_salt::TokenSalt;
@@ -209,6 +210,7 @@ pub struct SharedMap {
     changes: watch::Sender<u64>,
     refreshes: Arc<Refreshes>,
     fitness: Fitness,
+    keys_in_use: KeysInUse,
 }
 
 /// This node's master key, and whether the cluster uses one.
@@ -240,11 +242,16 @@ impl Default for SharedMap {
             changes: watch::Sender::new(0),
             refreshes: Arc::default(),
             fitness: Fitness::default(),
+            keys_in_use: KeysInUse::default(),
         }
     }
 }
 
 impl SharedMap {
+    pub(crate) fn keys_in_use(&self) -> &KeysInUse {
+        &self.keys_in_use
+    }
+
     /// Which nodes are fit to serve.
     #[doc(hidden)]
     pub fn fitness(&self) -> &Fitness {

@@ -1,10 +1,16 @@
 //! Keys for the SDK inside functions. Each call has its own key, which grants access to its environment for the maximum
 //! duration of the call.
 //!
-//! Nothing is stored. The public part is a signed token that states the key's scope and the user that the function runs
+//! Nothing is written down. The public part is a signed token that states the key's scope and the user that the function runs
 //! for, and the secret is derived from it. Any node can therefore verify a key issued by another, and the user is
-//! propagated when one function calls another.
+//! propagated when one function calls another. The node that runs a call also keeps its key in memory, which saves it
+//! verifying and parsing the key for each request.
 
+use std::borrow::Borrow;
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
 use crate::call::{EndUser, KeyDirectory as _, SecretKey};
@@ -17,6 +23,7 @@ const PREFIX: &str = "fn-";
 const ID_BYTES_MAX: usize = 4096;
 
 const CALL_ID_BYTES_MAX: usize = 256;
+const TYPICAL_PAYLOAD_BYTES: usize = 512;
 /// Most bytes of method names in one key. With the rest of the key, encoded, they stay below [`ID_BYTES_MAX`].
 pub const OPENAPI_BYTES_MAX: usize = 2000;
 
@@ -75,19 +82,14 @@ struct Payload<T> {
 
 /// The call that holds a key.
 #[doc(hidden)]
-#[derive(Deserialize)]
 pub struct KeyHolder {
     /// What the key opens, and for whom.
-    #[serde(flatten)]
     pub right: Right,
     /// The request id of the call.
-    #[serde(rename = "c")]
     pub call_id: Option<String>,
     /// The function; empty in keys from nodes of an earlier release.
-    #[serde(rename = "f", default)]
     pub function: String,
     /// When the call arrived; missing in keys from nodes of an earlier release.
-    #[serde(rename = "i")]
     pub issued_at_ms: Option<i64>,
 }
 
@@ -97,6 +99,29 @@ pub struct IssuedKey {
     pub id: String,
     /// The secret key.
     pub secret: String,
+}
+
+/// A genuine key.
+struct Opened {
+    payload: Payload<Grant>,
+    secret: String,
+}
+
+/// The keys of the calls that are in progress on this node, by id. The limits on calls bound it.
+#[derive(Clone, Default)]
+pub(crate) struct KeysInUse(Arc<Mutex<HashMap<Arc<str>, Arc<Opened>>>>);
+
+/// The key of a call in progress. Work that outlasts the call can still use the key, which is then verified.
+#[doc(hidden)]
+pub struct KeyInUse {
+    all: KeysInUse,
+    id: Arc<str>,
+}
+
+impl Drop for KeyInUse {
+    fn drop(&mut self) {
+        self.all.0.lock().remove(&self.id);
+    }
 }
 
 /// Gives out keys and knows them again.
@@ -152,8 +177,32 @@ impl FunctionKeys {
         grant: &Grant,
         call_id: Option<&str>,
     ) -> Option<IssuedKey> {
-        let payload = Payload {
-            content: grant,
+        self.seal(&self.payload_for(function, grant, call_id))
+    }
+
+    /// Like [`Self::issue_to`]. This node looks the key up instead of verifying it, until the [`KeyInUse`] is dropped.
+    #[doc(hidden)]
+    pub fn issue_in_use(
+        &self,
+        function: &str,
+        grant: Grant,
+        call_id: &str,
+    ) -> Option<(IssuedKey, KeyInUse)> {
+        let payload = self.payload_for(Some(function), grant, Some(call_id));
+        let key = self.seal(&payload)?;
+        let (id, secret) = (Arc::<str>::from(&*key.id), key.secret.clone());
+        let all = self.map.keys_in_use().clone();
+        (all.0.lock()).insert(id.clone(), Arc::new(Opened { payload, secret }));
+        Some((key, KeyInUse { all, id }))
+    }
+
+    fn payload_for<T: Borrow<Grant>>(
+        &self,
+        function: Option<&str>,
+        grant: T,
+        call_id: Option<&str>,
+    ) -> Payload<T> {
+        Payload {
             nonce: rand::random(),
             function: function.map(str::to_owned),
             issued_at_ms: function.map(|_| crate::clock::now_ms()),
@@ -161,13 +210,18 @@ impl FunctionKeys {
             call_id: call_id
                 .filter(|id| id.len() <= CALL_ID_BYTES_MAX)
                 .map(str::to_owned),
-            env_created_at_ms: self.map.env_created_at_ms(&grant.right.env),
-        };
-        let payload = serde_json::to_vec(&payload).ok()?;
-        let sealed = self.seal.seal(Kind::FunctionKey, "", &payload)?;
+            env_created_at_ms: self.map.env_created_at_ms(&grant.borrow().right.env),
+            content: grant,
+        }
+    }
+
+    fn seal(&self, payload: &Payload<impl Serialize>) -> Option<IssuedKey> {
+        let mut text = Vec::with_capacity(TYPICAL_PAYLOAD_BYTES);
+        serde_json::to_writer(&mut text, payload).ok()?;
+        let sealed = self.seal.seal(Kind::FunctionKey, "", &text)?;
         Some(IssuedKey {
-            id: format!("{PREFIX}{sealed}"),
-            secret: self.secret(&payload)?,
+            id: [PREFIX, &sealed].concat(),
+            secret: self.secret(&text)?,
         })
     }
 
@@ -181,40 +235,37 @@ impl FunctionKeys {
     /// What a key's public half says, if it was given out here or on another node; whether its time has come is for the caller
     /// to look.
     pub fn right_of(&self, id: &str) -> Option<Right> {
-        serde_json::from_slice(&self.payload(id)?).ok()
+        Some(self.open(id)?.payload.content.right.clone())
     }
 
     /// Like [`Self::right_of`], but returns all that the key states.
     pub fn grant_of(&self, id: &str) -> Option<Grant> {
-        serde_json::from_slice(&self.payload(id)?).ok()
+        Some(self.open(id)?.payload.content.clone())
     }
 
     /// The request id of the call that a key was issued for.
     #[doc(hidden)]
     pub fn call_of(&self, id: &str) -> Option<String> {
-        #[derive(Deserialize)]
-        struct Call {
-            c: String,
-        }
-        let call: Call = serde_json::from_slice(&self.payload(id)?).ok()?;
-        Some(call.c)
+        self.open(id)?.payload.call_id.clone()
     }
 
     /// The function that a key was issued to.
     #[doc(hidden)]
     pub fn function_of(&self, id: &str) -> Option<String> {
-        #[derive(Deserialize)]
-        struct Holder {
-            f: String,
-        }
-        let holder: Holder = serde_json::from_slice(&self.payload(id)?).ok()?;
-        Some(holder.f)
+        self.open(id)?.payload.function.clone()
     }
 
     /// The call that a key was issued for.
     #[doc(hidden)]
     pub fn holder_of(&self, id: &str) -> Option<KeyHolder> {
-        serde_json::from_slice(&self.payload(id)?).ok()
+        let opened = self.open(id)?;
+        let payload = &opened.payload;
+        Some(KeyHolder {
+            right: payload.content.right.clone(),
+            call_id: payload.call_id.clone(),
+            function: payload.function.clone().unwrap_or_default(),
+            issued_at_ms: payload.issued_at_ms,
+        })
     }
 
     /// Whether `id` has the form of a function's key.
@@ -223,26 +274,32 @@ impl FunctionKeys {
         id.starts_with(PREFIX)
     }
 
-    fn payload(&self, id: &str) -> Option<Vec<u8>> {
-        if id.len() > ID_BYTES_MAX {
-            return None;
+    fn open(&self, id: &str) -> Option<Arc<Opened>> {
+        let sealed = (id.strip_prefix(PREFIX)).filter(|_| id.len() <= ID_BYTES_MAX)?;
+        if let Some(in_use) = self.map.keys_in_use().0.lock().get(id) {
+            return Some(in_use.clone());
         }
-        let sealed = id.strip_prefix(PREFIX)?;
-        self.seal.open(Kind::FunctionKey, "", sealed)
+        let text = self.seal.open(Kind::FunctionKey, "", sealed)?;
+        Some(Arc::new(Opened {
+            payload: serde_json::from_slice(&text).ok()?,
+            secret: self.secret(&text)?,
+        }))
     }
 
     /// The key with this public half.
     pub fn find(&self, id: &str) -> Option<SecretKey> {
-        let payload = self.payload(id)?;
-        let parsed: Payload<Right> = serde_json::from_slice(&payload).ok()?;
-        let (right, created_ms) = (parsed.content, parsed.env_created_at_ms);
+        let opened = self.open(id)?;
+        let (right, created_ms) = (
+            &opened.payload.content.right,
+            opened.payload.env_created_at_ms,
+        );
         if created_ms.is_some() && created_ms != self.map.env_created_at_ms(&right.env) {
             return None;
         }
         Some(SecretKey {
             id: id.to_owned(),
-            secret: self.secret(&payload)?,
-            env: Some(right.env),
+            secret: opened.secret.clone(),
+            env: Some(right.env.clone()),
             session_token: None,
             expires_at_ms: Some(right.until_ms),
         })
@@ -279,6 +336,28 @@ mod tests {
         assert!(found.in_force(4_999) && !found.in_force(5_000));
         let other = keys.issue(&right("bob")).expect("issued");
         assert_ne!(other.secret, issued.secret);
+    }
+
+    #[test]
+    fn a_key_in_use_says_the_same_as_when_it_is_verified() {
+        let keys = FunctionKeys::fixed([1; 32]);
+        let grant = Grant {
+            right: right("ann"),
+            source: "wx_client".into(),
+            openapi: vec!["subscribeMessage.send".into()],
+        };
+        let (issued, in_use) = keys.issue_in_use("pay", grant.clone(), "call-1").unwrap();
+        let said = || {
+            let (id, found) = (&*issued.id, keys.find(&issued.id).unwrap());
+            let names = (keys.function_of(id), keys.call_of(id));
+            (keys.grant_of(id), names, found.secret, found.expires_at_ms)
+        };
+        let names = (Some("pay".to_owned()), Some("call-1".to_owned()));
+        let expected = (Some(grant), names, issued.secret.clone(), Some(5_000));
+        assert_eq!(said(), expected);
+        drop(in_use);
+        assert!(keys.map.keys_in_use().0.lock().is_empty());
+        assert_eq!(said(), expected);
     }
 
     #[test]
