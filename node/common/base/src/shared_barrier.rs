@@ -48,6 +48,12 @@ pub fn backdated_to() -> Option<Instant> {
     BACKDATED.try_with(since).ok()?
 }
 
+/// When the current request counts as sent, if it is backdated.
+#[doc(hidden)]
+pub fn sent_at() -> Option<Instant> {
+    BACKDATED.try_with(|(since, _)| *since).ok()
+}
+
 /// Outside a scope, nothing is shared.
 fn set(next: State) {
     if STATE.try_with(|state| state.set(next)).is_ok() {

@@ -20,6 +20,7 @@ use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::call::{Arrival, CallFunctions, FunctionAnswer, FunctionCall, Source};
 use yunbase_base::functions::fence::Fence as _;
 use yunbase_base::functions::limits::DEPTH_MAX;
+use yunbase_base::shared_barrier;
 use yunbase_base::system_store::Scope;
 use yunbase_functions::call::Observed;
 use yunbase_functions::{CallError, Completion, Ended, LateOutput, Level, LogLine, Reason};
@@ -92,6 +93,14 @@ pub(crate) struct Resolved {
     pub(crate) sender: Option<String>,
 }
 
+/// What a call takes over from the function that makes it.
+struct Parent {
+    fence: Option<Arc<CallFence>>,
+    /// When that function last learned anything from outside, if it calls over its channel. The queries of this call need not
+    /// reflect later writes.
+    informed: Option<Instant>,
+}
+
 impl Calls {
     pub(crate) fn new(parts: Parts) -> Self {
         Self(Arc::new(parts))
@@ -137,24 +146,25 @@ impl Calls {
         Ok(resolved)
     }
 
-    /// `parent` is the fence of the function that makes the call.
+    /// Also returns whether the call has changed nothing.
     async fn answer(
         &self,
         call: &FunctionCall,
         sender: Option<String>,
         arrival: &Arrival,
-        parent: Option<Arc<CallFence>>,
-    ) -> Result<FunctionAnswer, Failure> {
+        parent: Parent,
+    ) -> (Result<FunctionAnswer, Failure>, bool) {
         let scope = scope_of(call);
-        let resolved = self.admit(&scope, call, sender).await?;
-        match call.once {
-            true => self.run_once(&scope, call, &resolved, arrival).await,
-            false => {
-                self.run(call, &resolved, arrival.at, parent.as_ref())
-                    .await
-                    .0
-            }
+        let resolved = match self.admit(&scope, call, sender).await {
+            Ok(resolved) => resolved,
+            Err(failure) => return (Err(failure), false),
+        };
+        if call.once {
+            return (self.run_once(&scope, call, &resolved, arrival).await, false);
         }
+        let arrived = parent.informed.unwrap_or(arrival.at);
+        let (outcome, observed) = (self.run(call, &resolved, arrived, parent.fence.as_ref())).await;
+        (outcome, observed.is_repeatable)
     }
 
     /// Runs a call in its environment's turn.
@@ -498,15 +508,19 @@ impl CallFunctions for Calls {
         let retried_in = (call.once && arrival.attempt.is_some()).then(|| scope_of(&call));
         let connected = (is_client(&call) && call.source == Source::Call).then(|| Arc::new(()));
         let caller = connected.as_ref().map(Arc::downgrade);
+        let parent = Parent {
+            fence: CallFence::current(),
+            informed: sender.as_ref().and_then(|_| shared_barrier::sent_at()),
+        };
+        let (calls, is_whole_request) = (self.clone(), parent.informed.is_some());
         // Spawned, so that a started function finishes and is logged even if its caller disconnects.
-        let (calls, parent) = (self.clone(), CallFence::current());
         let running = tokio::spawn(async move {
-            let outcome = CALLER
+            let (outcome, is_read_only) = CALLER
                 .scope(caller, calls.answer(&call, sender, &arrival, parent))
                 .await;
             span::record(calls.parts(), &call, arrival, &outcome);
             drop(work);
-            outcome
+            (outcome, is_read_only)
         });
         Box::pin(async move {
             let _connected = connected;
@@ -518,14 +532,15 @@ impl CallFunctions for Calls {
                     failure = self.0.fences.until_cut_off(&scope) => return Err(failure),
                 },
             };
-            ended.unwrap_or_else(|error| {
+            let (outcome, is_read_only) = ended.map_err(|error| {
                 let message = format!("the call was aborted: {error}");
-                Err(Failure::new(
-                    ErrorCode::SysErr,
-                    message,
-                    Retry::SameSequence,
-                ))
-            })
+                Failure::new(ErrorCode::SysErr, message, Retry::SameSequence)
+            })?;
+            if is_whole_request && is_read_only {
+                // The calling function can then be repeated too, and needs no stored outcome.
+                shared_barrier::declare_read_only();
+            }
+            outcome
         })
     }
 }
