@@ -41,7 +41,7 @@ const FUNCTIONS = {
     return price;`),
 };
 
-const site = new Site(29600);
+const site = new Site(31800);
 let token;
 let isCounting;
 
