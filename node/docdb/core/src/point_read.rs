@@ -71,7 +71,7 @@ pub(crate) fn stored(
     id: &[u8],
 ) -> Result<Option<RawDocumentBuf>> {
     let bytes = store.get(Family::Docs, &keys::document(collection, id))?;
-    bytes.map(stored_document).transpose()
+    Ok(bytes.map(stored_document).transpose()?)
 }
 
 /// Whether the guard shows the document; refuses one that it shows but forbids.
