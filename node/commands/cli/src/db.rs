@@ -201,6 +201,9 @@ impl DbCommand {
                 note(&target, Movement::Import, &moved, Some(report.written)).await;
             }
             shared.output.value(&report.to_json())?;
+            if !shared.dry_run {
+                index_advice::advise_after_import(report.written, shared.output.output);
+            }
             return report.conclude();
         }
         let session = Session {

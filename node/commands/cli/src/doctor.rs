@@ -251,6 +251,11 @@ async fn print_notes(
         if let Some(note) = index_advice::note(management, environment).await {
             print_about(&environment.env, &note, language);
         }
+        if let Ok(client) = environment.builder().connect_lazily()
+            && let Some(note) = index_advice::builds_note(&client).await
+        {
+            print_about(&environment.env, &note, language);
+        }
     }
     // On a public server anybody can cause a refusal, so there it is never a finding.
     for environment in environments.iter().filter(|_| with_refusals) {

@@ -1,4 +1,5 @@
-//! Turns the indexes that the database suggests into `db index create` commands, for `doctor` and `db explain`.
+//! Turns the indexes that the database suggests into `db index create` commands, for `doctor` and `db explain`, and tells
+//! the owner how to get them after an import.
 //!
 //! End users choose the field names of their queries, so no shell may interpret any part of one.
 
@@ -6,20 +7,25 @@ use std::collections::BTreeMap;
 
 use serde_json::{Map, Value};
 use yunbase_base::policy::names::AUTO_INDEXES;
+use yunbase_client::Client;
 use yunbase_client::proto::SlowQueriesRequest;
 use yunbase_proto::AdvisedQuery;
 use yunbase_proto::query_advice_client::QueryAdviceClient;
 
 use crate::ejson;
 use crate::environment::Environment;
-use crate::language::Text;
+use crate::language::{Language, Text};
 use crate::management::Management;
-use crate::output::{print_note, shell};
+use crate::output::{Format, print_note, shell};
 
 /// The most slow queries that a node lists.
 const QUERIES_MAX: u32 = 200;
 /// The most commands in a note. Those for the costliest queries come first.
 const COMMANDS_MAX: usize = 10;
+/// The most builds in a note.
+const BUILDS_MAX: usize = 10;
+/// Scanning this many documents takes about 10 ms, so 100 calls a second occupy a core. The console's import has the same number.
+const LARGE_IMPORT_DOCUMENTS: u64 = 10_000;
 
 #[derive(PartialEq)]
 struct Field {
@@ -102,6 +108,50 @@ pub(crate) fn print_for_plan(env: &str, plan: &Value) {
         let command = create_command(env, collection, index);
         print_note(format_args!("an index would help this query:\n  {command}"));
     }
+}
+
+/// Says what to do before users arrive, if many `documents` were imported. Only the app's queries show which indexes it needs.
+pub fn advise_after_import(documents: u64, output: Option<Format>) {
+    if documents < LARGE_IMPORT_DOCUMENTS {
+        return;
+    }
+    let language = match output {
+        None | Some(Format::Table) => Language::current(),
+        Some(Format::Json | Format::Jsonl) => Language::English,
+    };
+    let note = crate::text!(
+        "queries without an index scan the imported documents, and can time out until one is built; before users arrive:\n  1. run `yunbase deploy`, which builds the indexes in yunbase.json\n  2. use each page and function of the app once in this environment\n  3. run `yunbase doctor` and the `db index create` commands that it prints, until it names no missing or unfinished index",
+        "没有索引的查询会扫描导入的文档，在索引建好之前可能超时；请在用户访问之前：\n  1. 运行 `yunbase deploy`，构建 yunbase.json 中的索引\n  2. 在此环境中把应用的每个页面和云函数都用一遍\n  3. 运行 `yunbase doctor` 和它给出的 `db index create` 命令，直到它不再列出缺少或未建好的索引"
+    );
+    print_note(note.get(language));
+}
+
+/// The note of `doctor` for an environment with unfinished indexes, for which [`note`] has no command.
+pub(crate) async fn builds_note(client: &Client) -> Option<Text> {
+    let described = client.list_collections().await.ok()?.into_iter();
+    let collections: Vec<Value> = described.map(ejson::to_json).collect();
+    let names = builds(&collections).join(", ");
+    (!names.is_empty()).then(|| {
+        crate::text!(
+            "these indexes are still being built, and serve no query yet: {names}",
+            "以下索引仍在构建，尚不能用于查询：{names}"
+        )
+    })
+}
+
+/// The unfinished indexes, as `COLLECTION.INDEX`.
+fn builds(collections: &[Value]) -> Vec<String> {
+    let name = |described: &Value| escaped(described["name"].as_str().unwrap_or_default());
+    let mut names = Vec::new();
+    for collection in collections {
+        let declared = items(&collection["indexes"]).iter();
+        let all = declared.chain(items(&collection["automaticIndexes"]));
+        for index in all.filter(|index| index["state"] == "building") {
+            names.push(format!("{}.{}", name(collection), name(index)));
+        }
+    }
+    names.truncate(BUILDS_MAX);
+    names
 }
 
 /// The note of `doctor` for an environment whose slow queries lack indexes. A node of an earlier release suggests none.
@@ -228,6 +278,19 @@ mod tests {
             let keys = ejson::parse_document("FIELDS", json).unwrap();
             assert_eq!(Vec::from_iter(keys.keys()), [path, "at"]);
         }
+    }
+
+    #[test]
+    fn unfinished_indexes_are_named_in_printable_form() {
+        let one = |name: &str, state: &str| json!({"name": name, "state": state});
+        let collections = [
+            json!({
+                "name": "订单", "indexes": [one("a", "ready"), one("b", "building"), one("c", "failed")],
+                "automaticIndexes": [one("auto_d\n_-1", "building")],
+            }),
+            json!({"name": "users", "indexes": [one("e", "ready")]}),
+        ];
+        assert_eq!(builds(&collections), ["订单.b", "订单.auto_d\\u000a_-1"]);
     }
 
     #[test]

@@ -63,6 +63,8 @@ pub mod trials;
 pub mod upstreams;
 pub mod users;
 
+#[doc(hidden)]
+pub use index_advice::advise_after_import;
 pub use users::secret::read as read_secret;
 #[doc(hidden)]
 pub use users::secret::{read_key, read_passphrase, read_password, warn_of_padding};

@@ -301,8 +301,8 @@ fn steps(tree: &Tree, layout: &Layout, survey: &Survey, findings: &[Finding]) ->
     add(
         "deploy",
         text!(
-            "Run `yunbase deploy` in {folder} to apply the aliases and collections and to deploy the functions.",
-            "在 {folder} 中运行 `yunbase deploy`，使别名和集合生效，并部署云函数。"
+            "Run `yunbase deploy` in {folder} to apply the aliases and collections, build their indexes, and deploy the functions.",
+            "在 {folder} 中运行 `yunbase deploy`，使别名和集合生效，构建索引，并部署云函数。"
         ),
     );
     steps
