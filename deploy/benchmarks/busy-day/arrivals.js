@@ -12,6 +12,7 @@ const { setTimeout: sleep } = require('node:timers/promises');
  * @property {() => CheckedCall} next
  * @property {number} [warmupSeconds] The same load before the measurement, without a pause between them.
  * @property {boolean} [abandons] Does not wait for the calls that are in progress at the end.
+ * @property {number[]} [latencies] Those of earlier loads, in ms. This load adds its own, and its percentiles cover them all.
  */
 
 const WRONG_ANSWER = 'wrong answer';
@@ -42,14 +43,12 @@ function byRank(names) {
  * @param {Load} load
  * @returns {Promise<Record<string, any>>} The latencies are those of correct answers.
  */
-async function offer(phones, { rate, seconds, next, warmupSeconds = 0, abandons }) {
+async function offer(phones, { rate, seconds, next, warmupSeconds = 0, abandons, latencies = [] }) {
   const [fromMs, untilMs] = [warmupSeconds * 1000, (warmupSeconds + seconds) * 1000];
   const times = [...dueTimes(rate, 0, warmupSeconds), ...dueTimes(rate, fromMs, seconds)];
   const run = { rate, calls: 0, errors: 0, warmup_errors: 0, wrong: 0, retried: 0, served_per_s: 0 };
   /** @type {Record<string, {count: number, example?: string}>} */
   const failures = {};
-  /** @type {number[]} */
-  const latencies = [];
   const began = performance.now();
   const now = () => performance.now() - began;
   let isOver = false;

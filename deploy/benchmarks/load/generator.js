@@ -11,7 +11,8 @@ const { cpuUs } = require('./cpu');
  * @property {(received: Buffer) => number} length Of the first response; Infinity while it is not known.
  *
  * @typedef {{protocol: Protocol, ports: number[], pids: number[]}} Servers
- * @typedef {{request: object, marker: Buffer | string}} Exchange A request, and bytes that only a correct response has.
+ * @typedef {{request: object, marker: Buffer | string | ((response: Buffer) => boolean)}} Exchange A request, and bytes that only a
+ *   correct response has, or a function that recognizes one.
  */
 
 const RESPONSE_TIMEOUT_MS = 30_000;
@@ -60,7 +61,8 @@ function client(protocol, port, next, until, onFailure) {
       received = received ? Buffer.concat([received, data]) : data;
       if (received.length < protocol.length(received)) return;
       const now = performance.now();
-      if (received.includes(exchange.marker)) latencies.push(now - began);
+      const { marker } = exchange;
+      if (typeof marker === 'function' ? marker(received) : received.includes(marker)) latencies.push(now - began);
       else onFailure(received);
       if (now >= until) {
         resolve(latencies);

@@ -49,13 +49,19 @@ async function signIn(yunbase, n) {
 }
 
 /**
- * Writes a BSON file in which the users take turns to order.
+ * The users take turns to order.
+ * @param {{openid: string}[]} users
+ * @param {number} n
+ */
+const storedOrder = (users, n) => ({ _id: id(n), _openid: users[n % users.length].openid, ...order(n), createdAt: new Date(FIRST_ORDER_MS + n * 1000) });
+
+/**
+ * Writes the orders of all users into a BSON file.
  * @param {string} file
- * @param {User[]} users
+ * @param {{openid: string}[]} users
  */
 function writeOrders(file, users) {
-  const make = (/** @type {number} */ n) => ({ _id: id(n), _openid: users[n % USERS].openid, ...order(n), createdAt: new Date(FIRST_ORDER_MS + n * 1000) });
-  writeBson(file, USERS * ORDERS_PER_USER, make);
+  writeBson(file, users.length * ORDERS_PER_USER, (n) => storedOrder(users, n));
 }
 
 /**
@@ -92,4 +98,4 @@ async function loadYunbase(yunbase, program, file) {
   for (const node of yunbase.pids.keys()) await new Yunbase(yunbase.folder, node).run({ op: 'count', filter: { amount: -1 } });
 }
 
-module.exports = { ORDERS_PER_USER, PAGE, USERS, id, loadMongoDb, loadYunbase, order, random, signIn, writeOrders };
+module.exports = { ORDERS_PER_USER, PAGE, USERS, id, loadMongoDb, loadYunbase, order, random, signIn, storedOrder, writeOrders };

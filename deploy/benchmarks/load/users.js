@@ -16,13 +16,14 @@ const SIGN_INS_AT_ONCE = 32;
 /**
  * @param {Yunbase} yunbase
  * @param {number} count
+ * @param {typeof signIn} signInOne
  */
-async function signInUsers(yunbase, count) {
+async function signInUsers(yunbase, count, signInOne = signIn) {
   /** @type {User[]} */
   const users = [];
   while (users.length < count) {
     const length = Math.min(SIGN_INS_AT_ONCE, count - users.length);
-    users.push(...await Promise.all(Array.from({ length }, (_, at) => signIn(yunbase, users.length + at))));
+    users.push(...await Promise.all(Array.from({ length }, (_, at) => signInOne(yunbase, users.length + at))));
   }
   return users;
 }

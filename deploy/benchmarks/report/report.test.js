@@ -136,6 +136,70 @@ test('a busy day compares each mode with the same run of the peer, and shows fai
   assert.deepEqual(sections['busy-day'].match(/^\*\*.*/gm), ['**One node, with `shared_workers`**', '**Three nodes, with `shared_workers`**']);
 });
 
+test('the requests of http are compared with the peer and the previous release, each if it ran', () => {
+  const [get, steady] = [{ row: 'get', nodes: 1 }, { row: 'steady-nested', nodes: 3, rate: 100, calls: 5000, errors: 0, server_cpu_us_per_op: 900 }];
+  const ours = [
+    ...notes({ version: 'yunbase 2', seconds: 3, yunbase_build: { settings: 'a=1', orders: 50_000 } }),
+    ...[3000, 5000].map((rate) => ({ name: 'yunbase', ...get, ...run(rate) })),
+    { name: 'yunbase_warmup', ...get, errors: 2 },
+    { name: 'yunbase_stored', ...get, errors: 1 },
+    { name: 'yunbase', ...steady, p50_us: 1500, p99_us: 8000 },
+  ];
+  const others = [
+    ...notes({ previous_build: { version: 'yunbase 1', settings: 'b=1' } }),
+    ...[250, 150].map((us) => ({ name: 'previous', ...get, ...run(2000), server_cpu_us_per_op: us })),
+    ...[0, 4].map((errors) => ({ name: 'peer', ...get, ...run(1000, errors), server_cpu_us_per_op: 400 })),
+    { name: 'previous', ...steady, p50_us: 6000, p99_us: 20_000 },
+    { name: 'peer', ...steady, p50_us: 2000, p99_us: 4000 },
+  ];
+  const report = (runs) => require('../suites/http').report(new Results(runs));
+  const figures = (runs) => report(runs).printed.match(/^(\*\*|\| (An|The) ).*/gm);
+  assert.deepEqual(figures([...ours, ...others]), [
+    '**One node, 32 clients**',
+    '| An order by id, from a page | 4,000 / 2,000 / 1,000 | 4.00 (3.00, 5.00) | 100 / 200 / 400 | 0.50 (0.40, 0.67) | 3 / 0 / 4 |',
+    '**Three nodes, 5,000 calls at 100 a second**',
+    '| The newest 20, through a nested call | 1.50 / 6.00 / 2.00 | 0.75 | 8.00 / 20.00 / 4.00 | 2.00 | 900 / 900 / 900 | 0 / 0 / 0 |',
+  ]);
+  assert.match(report([...ours, ...others]).printed, /is yunbase 1, with `b=1`\. Figures are yunbase \/ previous release \/ peer\./);
+  assert.equal(figures(ours)[1], '| An order by id, from a page | 4,000 | 100 | 3 |');
+
+  // Publishing one part of the suite must not erase the other.
+  const alone = ['Get by id', "A user's newest 20", 'Update one', 'Insert one']
+    .flatMap((workload) => ['yunbase', 'peer'].map((name) => ({ name, workload, orders: 1000, ...run(1000) })));
+  const published = (runs) => Object.entries(report(runs).sections).filter(([, text]) => text).map(([name]) => name);
+  assert.deepEqual([ours, alone, [...ours, ...alone]].map(published), [['http-requests'], ['http'], ['http', 'http-requests']]);
+  assert.deepEqual([ours, [...ours, ...alone]].map((runs) => report(runs).rows.length), [0, 4]);
+});
+
+test('a list is correct only with exactly its orders, and a sample is compared in full', () => {
+  const { PARSED_ONE_IN, listCheck } = require('../requests/answers');
+  const order = (n) => ({ _id: `order${n}`, amount: n, at: new Date(n) });
+  const checker = () => {
+    const check = listCheck((n) => order(n)._id, order);
+    return (answer) => check(Buffer.from(JSON.stringify(answer)), [2, 1]);
+  };
+  const extended = (n) => JSON.stringify({ _id: `order${n}`, amount: { $numberInt: String(n) }, at: { $date: { $numberLong: String(n) } } });
+  for (const answerOf of [(positions) => positions.map(order), (positions) => ({ data: { list: positions.map(extended) } })]) {
+    for (const [positions, isCorrect] of [[[2, 1], true], [[1, 2], false], [[2], false], [[2, 3], false], [[2, 1, 0], false], [[], false]]) {
+      const check = checker();
+      assert.deepEqual([check(answerOf(positions)), check(answerOf(positions))], [isCorrect, isCorrect], String(positions));
+    }
+  }
+  assert.equal(checker()({ code: 'PERMISSION_DENIED' }), false);
+  const check = checker();
+  const verdicts = Array.from({ length: 2 * PARSED_ONE_IN }, () => check([order(2), { ...order(1), amount: 7 }]));
+  assert.equal(verdicts.filter((isCorrect) => !isCorrect).length, 2);
+});
+
+test('the peer accepts only unexpired tokens of its own key', (t) => {
+  const { issueToken, openidOf } = require('../shop/token');
+  const token = issueToken('key', 'ann');
+  assert.equal(openidOf('key', token), 'ann');
+  for (const wrong of [issueToken('other', 'ann'), '']) assert.throws(() => openidOf('key', wrong), /signature/);
+  t.mock.method(Date, 'now', () => Infinity);
+  assert.throws(() => openidOf('key', token), /expired/);
+});
+
 test('busy-day finds unawaited work that is lost, repeated or stored under another user', async () => {
   const visits = new (require('../busy-day/visits').Visits)();
   const [ann, bob, cat] = ['ann', 'bob', 'cat', 'refused'].map((openid) => {
