@@ -54,7 +54,8 @@ async function openCluster({ program, folder, pids }, openids, orders) {
   const wechat = await startStandIn({ apps: { [APP.appid]: APP.secret } });
   fs.writeFileSync(`${folder}/secret`, APP.secret);
   await cli('auth', 'wechat', 'set', APP.appid, '--secret-file', `${folder}/secret`, '--base-url', wechat.url);
-  const users = await signInUsers(api, openids.length, async (node, n) => ({ openid: openids[n], token: await signIn(node, openids[n], n) }));
+  const users = await signInUsers(api, openids.length, async (node, n) =>
+    ({ openid: openids[n], token: await waitFor('a sign-in', () => signIn(node, openids[n], n)) }));
   wechat.close();
 
   await api.execute({ createCollection: { collection: 'payments' } });
