@@ -95,6 +95,33 @@ test('the faster parser of documents agrees with that of the bson package', (t) 
   }
 });
 
+test('a document that is not copied equals the copy that the SDK would make', () => {
+  const { Util } = packages('@cloudbase/database/dist/commonjs/util');
+  const skipping = { formatField: Util.formatField };
+  require('../../functions/src/worker/js/ejson').skipCopies(skipping);
+  const { EJSON } = packages('bson');
+  const names = ['a', '0', '__proto__', 'constructor', 'type', 'coordinates', '$date'];
+  const leaves = [
+    '0', '5', 'null', '"a"', '[]', '{}', '{"$date":5}', '{"$oid":"0123456789abcdef01234567"}', '{"$numberDecimal":"1.5"}',
+    '{"$binary":{"base64":"AQ==","subType":"00"}}', '{"type":"Point","coordinates":[1,2]}', '{"type":"LineString","coordinates":[[1,2],[3,4]]}',
+  ];
+  const objects = (values) => names.flatMap((name) => values.flatMap((value) => [`{"${name}":${value}}`, `{"b":1,"${name}":[${value}]}`]));
+  const outcome = (owner, parse, text) => {
+    try {
+      return require('node:util').inspect(owner.formatResDocumentData([parse(text)]), { depth: null });
+    } catch (error) {
+      return `throws ${error.message}`;
+    }
+  };
+  // The package gives the current time for a date that it cannot read, so those are parsed as plain JSON only.
+  for (const text of [...leaves, ...objects(leaves), ...objects(objects(leaves))]) {
+    const parsers = /"\$date":(?!5})/.test(text) ? [JSON.parse] : [JSON.parse, EJSON.parse];
+    for (const parse of parsers) assert.equal(outcome(skipping, parse, text), outcome(Util, parse, text), text);
+  }
+  const order = { _id: 'a', at: new Date(), items: [{ count: 1 }] };
+  assert.equal(skipping.formatResDocumentData([order])[0], order);
+});
+
 test('concurrent calls in one worker keep their own identity across requests', async () => {
   const users = await Promise.all([1, 2, 3, 4].map(newWechatUser));
   const name = (await named()).name;

@@ -1,6 +1,10 @@
 'use strict';
-// Lets `EJSON.parse` of the `bson` package 4 take a document that has been parsed as JSON already. Its own parser passes every value
-// through a reviver, which takes ten times as long.
+/*
+ * Shortens the two steps in which the SDK turns a response into documents:
+ * - `EJSON.parse` of the `bson` package 4 passes every value through a reviver, which takes ten times as long as `JSON.parse`. Here
+ *   it learns to take a document that has been parsed as JSON already.
+ * - `@cloudbase/database` copies each document to convert its geographic shapes. Here it skips those that have nothing to convert.
+ */
 
 const DOLLAR = 36;
 
@@ -40,4 +44,31 @@ function acceptObjects(EJSON) {
     typeof text === 'object' && text !== null && Object.getPrototypeOf(text) === Object.prototype ? revive(text, original) : original(text, options));
 }
 
-module.exports = { acceptObjects };
+/** Whether the SDK's copy of a parsed value would equal it. @param {unknown} value @returns {boolean} */
+function isFinal(value) {
+  if (typeof value !== 'object' || value === null || value instanceof Date) return true;
+  return Array.isArray(value) ? value.every(isFinal) : isFinalObject(value);
+}
+
+/**
+ * Every shape has `coordinates`. Assigning `__proto__` runs a setter, and `legacy/openid.js` defines setters for the last two names.
+ * @param {string} name
+ */
+const needsCopy = (name) => name === 'coordinates' || name === '$date' || name === '__proto__' || name === 'SOURCE' || name === 'WX_CONTEXT_KEYS';
+
+/** @param {any} value */
+function isFinalObject(value) {
+  if (value?.constructor !== Object) return false;
+  // This form of the loop is faster than one over `Object.keys`.
+  for (const name in value) {
+    if (Object.prototype.hasOwnProperty.call(value, name) && (needsCopy(name) || !isFinal(value[name]))) return false;
+  }
+  return true;
+}
+
+/** @param {{formatField: (document: unknown) => unknown, formatResDocumentData: (documents: unknown[]) => unknown[]}} Util */
+function skipCopies(Util) {
+  Util.formatResDocumentData = (documents) => documents.map((document) => (isFinalObject(document) ? document : Util.formatField(document)));
+}
+
+module.exports = { acceptObjects, skipCopies };

@@ -8,7 +8,7 @@
  */
 const Module = require('node:module');
 const direct = require('./direct');
-const { acceptObjects } = require('./ejson');
+const { acceptObjects, skipCopies } = require('./ejson');
 const { guard } = require('./guard');
 const { endsWith, find, includes, replaceAll, startsWith } = require('./intrinsics');
 
@@ -124,6 +124,7 @@ function replaceDatabaseTransport(module, family) {
   const ofDatabase = Module.createRequire(sdk.local.resolve('@cloudbase/database'));
   const plainDocuments = startsWith(ofDatabase('bson/package.json').version, '4.');
   if (plainDocuments) acceptObjects(ofDatabase('bson').EJSON);
+  skipCopies(ofDatabase('./util').Util);
 
   const { prototype } = module.exports[family.name];
   const overHttp = prototype.send;
