@@ -10,7 +10,7 @@ const { queueMicrotask } = globalThis;
 const { nextTick } = process;
 
 let isOwn = false;
-/** How often `nextTick` has been called. */
+/** How often `nextTick` has been called since the last round ended. */
 let ticks = 0;
 /** @type {Array<() => void>} */
 let waiting = [];
@@ -25,20 +25,22 @@ function withoutTracking(body) {
   }
 }
 
-/** Promises and ticks can schedule each other. Both queues are empty after a round that added only its own tick. @param {number} seen */
-function awaitEnd(seen) {
-  const look = () => {
-    if (ticks !== seen + 1) return awaitEnd(ticks);
-    const due = waiting;
-    waiting = [];
-    for (const callback of due) callback();
-  };
-  queueMicrotask(() => nextTick(look));
+/** Promises and ticks can schedule each other. Both queues are empty after a round that added only its own tick. */
+function endRound() {
+  const isQuiet = ticks === 1;
+  ticks = 0;
+  if (!isQuiet) return startRound();
+  const due = waiting;
+  waiting = [];
+  for (const callback of due) callback();
 }
+
+const afterPromises = () => nextTick(endRound);
+const startRound = () => queueMicrotask(afterPromises);
 
 /** Calls `callback` once all code that can continue without an event has done so. @param {() => void} callback */
 function afterTurn(callback) {
-  if (waiting.push(callback) === 1) calls.within(undefined, () => awaitEnd(NaN));
+  if (waiting.push(callback) === 1) calls.within(undefined, startRound);
 }
 
 module.exports = { afterTurn, countTick: () => void (ticks += 1), isOwn: () => isOwn, withoutTracking };
