@@ -12,7 +12,7 @@ const { folderWith } = require('./runtime-folders');
 const { cli, collection, dev, eventually, newFunction, refusal, rows } = harness;
 const OLD_SDKS = ['0.8', '1', '2.0', '2.2'];
 const SDK = "const cloud = require('wx-server-sdk'); cloud.init({ env: cloud.DYNAMIC_CURRENT_ENV });";
-const names = Object.fromEntries(['unawaited', 'polling', 'busy', 'files', 'rooted', 'who', 'claimed', 'legacy', ...OLD_SDKS].map((key) => [key, newFunction()]));
+const names = Object.fromEntries(['unawaited', 'polling', 'busy', 'files', 'rooted', 'who', 'claimed', 'legacy', 'variables', ...OLD_SDKS].map((key) => [key, newFunction()]));
 const call = (key, data, user) => harness.call(names[key], data, { node: dev.http[0], token: user?.token });
 const users = [];
 
@@ -94,6 +94,11 @@ const legacy = async ({ pfx }) => {
   };
 };
 
+const variables = async () => {
+  const printed = require('util').inspect(process.env, { customInspect: false });
+  return { isPrinted: /TCB_CONTEXT_CNFG: /.test(printed), isFrozen: Reflect.preventExtensions(process.env) };
+};
+
 test.before(async () => {
   cli('deploy', folderWith(harness, {
     [names.unawaited]: { preamble: SDK, main: unawaited },
@@ -102,6 +107,7 @@ test.before(async () => {
     [names.files]: { main: files, files: { 'data.txt': 'packaged' }, config: { memorySize: 128 } },
     [names.rooted]: { main: async () => require('helper'), files: { 'helper.js': 'module.exports = 42;' } },
     [names.legacy]: { main: legacy, config: { timeout: 30 } },
+    [names.variables]: { main: variables },
     [names.claimed]: { main: async (event) => event.userInfo.openId ?? 'none' },
     [names.who]: { main: async () => process.env.WX_OPENID },
     ...Object.fromEntries(OLD_SDKS.map((version) => [names[version], {
@@ -124,6 +130,10 @@ test('the ciphers and functions of Node.js 16 give what OpenSSL gives', async ()
     checks: [true, true, false, false],
     execArgv: [],
   });
+});
+
+test('`process.env` can be printed, and cannot be frozen', async () => {
+  assert.deepEqual(await call('variables'), { isPrinted: true, isFrozen: false });
 });
 
 test("require finds a module by its path from the function's folder", async () => {

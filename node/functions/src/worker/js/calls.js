@@ -124,7 +124,13 @@ const isOwn = (call, name) => call !== undefined && Object.hasOwn(identityOf(cal
 const processVariables = process.env;
 const variables = () => storage.getStore()?.scope.variables ?? processVariables;
 
-const environment = new Proxy(processVariables, {
+/** The proxy's target, which `inspect` shows. V8 compares the result of every trap with it, which is slow for the real variables. */
+const shown = { ...processVariables };
+
+const environment = new Proxy(shown, {
+  getPrototypeOf: () => Reflect.getPrototypeOf(processVariables),
+  setPrototypeOf: (_, prototype) => Reflect.setPrototypeOf(processVariables, prototype),
+  preventExtensions: () => false,
   get(_, name) {
     const call = current();
     return isOwn(call, name) ? identityOf(call)[name] : variables()[name];
@@ -136,6 +142,7 @@ const environment = new Proxy(processVariables, {
     } else {
       instance()?.onVariable(name, String(value));
       variables()[name] = String(value);
+      if (variables() === processVariables) shown[name] = String(value);
     }
     return true;
   },
@@ -143,7 +150,9 @@ const environment = new Proxy(processVariables, {
   has: (_, name) => isOwn(current(), name) || name in variables(),
   deleteProperty(_, name) {
     const call = current();
-    return isOwn(call, name) ? delete identityOf(call)[name] : delete variables()[name];
+    if (isOwn(call, name)) return delete identityOf(call)[name];
+    if (variables() === processVariables) delete shown[name];
+    return delete variables()[name];
   },
   ownKeys() {
     const call = current();
