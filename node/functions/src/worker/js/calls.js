@@ -114,7 +114,7 @@ function end(call) {
   const { scope } = call;
   call.isOver = true;
   if (scope.open.delete(call)) openCount -= 1;
-  scope.onAnswer?.(call);
+  scope.onAnswer?.();
 }
 
 /** Names that tell who asks. Where a call has none of them, writing one must not show it to others. */

@@ -28,30 +28,37 @@ const { getActiveResourcesInfo } = process;
  * @property {(error: Error) => void} reject
  */
 
-/** @type {Map<number, Request>} */
-const sent = new Map();
+/**
+ * By number. A `Map` replaces its table as keys come and go, and V8 links the old table to the new one. Under load, that chain would
+ * carry every request and its response into the old generation.
+ * @type {Array<Request | undefined>}
+ */
+const sent = [];
+/** @type {number[]} The numbers of answered requests, which are used again. */
+const freeNumbers = [];
 /** @type {Set<Request>} */
 const queued = new Set();
-let lastNumber = 0;
 let timers = 0;
 let isReportDue = false;
 
+const sentCount = () => sent.length - freeNumbers.length;
+
 /** @param {Request} request */
-const hasRoom = ({ call }) => call.scope.requests < REQUESTS_MAX && sent.size < SHARED_REQUESTS_MAX;
+const hasRoom = ({ call }) => call.scope.requests < REQUESTS_MAX && sentCount() < SHARED_REQUESTS_MAX;
 
 /**
  * Whether a call may send a nested call. That holds its place until the called function ends, which may run in this worker, so half
  * of the places are kept for other requests.
  * @param {Call} call
  */
-const mayNest = (call) => call.scope.requests < REQUESTS_MAX / 2 && sent.size < SHARED_REQUESTS_MAX / 2;
+const mayNest = (call) => call.scope.requests < REQUESTS_MAX / 2 && sentCount() < SHARED_REQUESTS_MAX / 2;
 
 /** @param {Request} request */
 function transmit(request) {
   request.call.scope.requests += 1;
-  lastNumber = (lastNumber + 1) >>> 0;
-  sent.set(lastNumber, request);
-  frames.send(frames.ACTION, lastNumber, request.frame);
+  const number = freeNumbers.pop() ?? sent.length;
+  sent[number] = request;
+  frames.send(frames.ACTION, number, request.frame);
 }
 
 /** @param {Request} request */
@@ -94,9 +101,10 @@ function send(call, frame, timeoutMs, timeoutError) {
  * @param {Buffer} payload
  */
 function receive(type, number, payload) {
-  const request = sent.get(number);
+  const request = sent[number];
   if (request === undefined) return;
-  sent.delete(number);
+  sent[number] = undefined;
+  freeNumbers.push(number);
   stopTimer(request);
   const { call } = request;
   call.requests -= 1;
@@ -119,7 +127,7 @@ function receive(type, number, payload) {
 
 function report() {
   isReportDue = false;
-  if (sent.size === 0 && !(calls.isIdle() && holds.isEmpty())) frames.send(frames.WAITING, 0, '');
+  if (sentCount() === 0 && !(calls.isIdle() && holds.isEmpty())) frames.send(frames.WAITING, 0, '');
 }
 
 /** Tells the node if, after this turn, calls wait for something other than its replies. */

@@ -107,8 +107,6 @@ let baseVariables;
 const versions = new Map();
 /** @type {Set<Instance>} */
 const instances = new Set();
-/** @type {Map<number, any>} */
-const running = new Map();
 /** @type {Array<[number, number, Buffer]>} Frames that wait until the channel is flushed. */
 const deferred = [];
 let hasServed = false;
@@ -169,9 +167,8 @@ function exit(instance, status) {
   throw new Error('process.exit was called');
 }
 
-/** @param {Instance} instance @param {any} call */
-function onAnswer(instance, call) {
-  running.delete(call.id);
+/** @param {Instance} instance */
+function onAnswer(instance) {
   instance.usedMs = calls.uptimeMs();
   instance.served += 1;
   if (instance.isBroken) return abandon(instance);
@@ -225,10 +222,9 @@ function newInstance(version) {
     onRequest: (/** @type {import('node:http').ClientRequest} */ request) => resources.addRequest(instance, request),
     exit: (/** @type {unknown} */ status) => exit(instance, status),
     isQuiet: () => resources.isQuiet(instance),
-    onAnswer: (/** @type {any} */ call) => onAnswer(instance, call),
-    onCall(/** @type {any} */ call) {
+    onAnswer: () => onAnswer(instance),
+    onCall() {
       turns.enter(instance);
-      running.set(call.id, call);
       for (const [level, text] of version.lines.splice(0)) printing.print(level, text);
     },
     onVariable(/** @type {string} */ name, /** @type {string} */ value) {
@@ -288,9 +284,15 @@ function begin(id, payload) {
   else frames.whenFlushed(invoke);
 }
 
+/** A map of calls would burden the garbage collector, as `direct.js` explains, and few calls are looked for. @param {number} id */
+function openCall(id) {
+  for (const { open } of instances) for (const call of open) if (call.id === id) return call;
+  return undefined;
+}
+
 /** A call has exceeded its time limit, and the node has answered it. @param {number} id */
 function discard(id) {
-  const call = running.get(id);
+  const call = openCall(id);
   if (call === undefined) return;
   Object.assign(call, { identity: {}, identityWithoutUser: {} });
   call.scope.isBroken = true;

@@ -72,6 +72,8 @@ function start(limitBytes) {
   limit = limitBytes;
   // V8 sizes its heap by the machine, and would let garbage grow to several times what is in use.
   v8.setFlagsFromString('--heap-growing-percent=40');
+  // After a burst of calls, V8 would allocate the objects of all later ones in the old generation, where they keep their responses alive.
+  v8.setFlagsFromString('--no-allocation-site-pretenuring');
   v8.setFlagsFromString('--expose-gc');
   const gc = vm.runInNewContext('gc');
   v8.setFlagsFromString('--no-expose-gc');

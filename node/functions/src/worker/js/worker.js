@@ -134,7 +134,7 @@ function invoke(id, payload, instance) {
   holds.displace(instance ?? calls.ownScope);
   calls.run({ id, flags: payload[0], identity, printed: 0, cut: 0, isOver: false, requests: 0, hasOtherWork: false, scope: instance }, (call) => {
     try {
-      instance?.onCall(call);
+      instance?.onCall();
       const context = JSON.parse(payload.toString('utf8', identityEnd, contextEnd));
       context.environment = environment;
       context.environ = environ(identity);
