@@ -97,28 +97,29 @@ impl Gzip {
 
     /// Compresses `response` if that is allowed.
     pub async fn apply(self, mut response: Response) -> Response {
-    if response.extensions().get::<Allowed>().is_none() {
-        return response;
+        if response.extensions().get::<Allowed>().is_none() {
+            return response;
+        }
+        let length = match head::text(response.headers(), "content-length") {
+            Some(text) => text.parse().ok(),
+            None => response.body().size_hint().exact(),
+        };
+        if !is_suitable(&response, length) {
+            return response;
+        }
+        add_vary(response.headers_mut());
+        if !self.is_accepted {
+            return response;
+        }
+        if self.is_head {
+            describe_gzip(response.headers_mut());
+            // The length is unknown. An empty body would be announced as one of 0 bytes.
+            return response
+                .map(|_| Body::from_stream(stream::empty::<Result<Bytes, axum::Error>>()));
+        }
+        // Boxed, so that other requests do not carry this future.
+        Box::pin(encode(response, length)).await
     }
-    let length = match head::text(response.headers(), "content-length") {
-        Some(text) => text.parse().ok(),
-        None => response.body().size_hint().exact(),
-    };
-    if !is_suitable(&response, length) {
-        return response;
-    }
-    add_vary(response.headers_mut());
-    if !self.is_accepted {
-        return response;
-    }
-    if self.is_head {
-        describe_gzip(response.headers_mut());
-        // The length is unknown. An empty body would be announced as one of 0 bytes.
-        return response.map(|_| Body::from_stream(stream::empty::<Result<Bytes, axum::Error>>()));
-    }
-    // Boxed, so that other requests do not carry this future.
-    Box::pin(encode(response, length)).await
-}
 }
 
 async fn encode(response: Response, length: Option<u64>) -> Response {

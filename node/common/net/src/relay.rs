@@ -104,37 +104,40 @@ impl Relay {
             .checked_rem(peers.clone().count())?;
         let must_stay = request.headers().contains_key(header::UPGRADE)
             || request.extensions().get::<Relayed>().is_some();
-        peers.nth(turn).map(|(node, _)| *node).filter(|_| !must_stay)
+        peers
+            .nth(turn)
+            .map(|(node, _)| *node)
+            .filter(|_| !must_stay)
     }
 
     /// Relays `request` to `node`, and returns that node's response.
     pub async fn send(&self, node: u64, request: Request) -> Response {
-    let ignores_status = ignores_status(&request);
-    let sent = Box::pin(async {
-        let request = wrapped(request)?.map(tonic::body::Body::new);
-        self.channels.get(node).ok()?.oneshot(request).await.ok()
-    });
-    tokio::select! {
-        response = sent => if let Some(response) = response {
-            return response.map(Body::new);
-        },
-        () = self.map.fitness().until(|fitness| fitness.is_silent(node)) => {}
-    }
-    self.channels.forget(node);
-    let response = unavailable(&format!(
-        "the request was relayed to node {node}, which did not respond; it may have taken effect"
-    ));
-    let broken = futures::stream::iter([Err::<Bytes, _>(io::Error::from(
-        io::ErrorKind::ConnectionAborted,
-    ))]);
-    response.map(|body| {
-        if ignores_status {
-            Body::from_stream(broken)
-        } else {
-            body
+        let ignores_status = ignores_status(&request);
+        let sent = Box::pin(async {
+            let request = wrapped(request)?.map(tonic::body::Body::new);
+            self.channels.get(node).ok()?.oneshot(request).await.ok()
+        });
+        tokio::select! {
+            response = sent => if let Some(response) = response {
+                return response.map(Body::new);
+            },
+            () = self.map.fitness().until(|fitness| fitness.is_silent(node)) => {}
         }
-    })
-}
+        self.channels.forget(node);
+        let response = unavailable(&format!(
+            "the request was relayed to node {node}, which did not respond; it may have taken effect"
+        ));
+        let broken = futures::stream::iter([Err::<Bytes, _>(io::Error::from(
+            io::ErrorKind::ConnectionAborted,
+        ))]);
+        response.map(|body| {
+            if ignores_status {
+                Body::from_stream(broken)
+            } else {
+                body
+            }
+        })
+    }
 }
 
 async fn receive(State(relay): State<Arc<Relay>>, request: Request) -> Response {
