@@ -196,7 +196,8 @@ impl<J: Job> Work<J> {
         }
         self.end_step();
         let is_reported = self.origin.request_id != crate::notes::REQUEST_ID;
-        let (origin, Some(collection), true) = (&self.origin, self.job.collection(), is_reported) else {
+        let (origin, Some(collection), true) = (&self.origin, self.job.collection(), is_reported)
+        else {
             return;
         };
         let (recorder, findings) = (&origin.scans.recorder, &self.earlier.findings);
