@@ -200,9 +200,16 @@ test('a document that a function has stored for a user is offered to her alone',
   await yunbase('db', 'insert', 'addresses', JSON.stringify({ openid, street: 'Tea Lane' }));
   const list = async (user) => (await user.db.collection('addresses').where({ openid }).get()).data.length;
   assert.equal(await list(ann), 0);
+  await ann.db.collection('addresses').add({ data: { openid, street: 'Mill Road' } });
   const { addresses } = await found();
   assert.deepEqual([addresses.check, offers(addresses).at(-1).read], ['app_rules', 'doc.openid == auth.openid']);
+  assert.match((await attempt(['doctor', '-o', 'table'])).stdout, /Collection addresses [^]*caution: Rules under which everybody reads/);
   await apply(addresses.edits.at(-1));
-  assert.equal(await list(ann), 1);
+  assert.equal(await list(ann), 2);
   await assert.rejects(list(bob));
+  await assert.rejects(bob.db.collection('addresses').add({ data: { openid, street: 'Elsewhere' } }));
+  const moved = await ann.db.collection('addresses').add({ data: { openid, street: 'Hill Street' } });
+  const change = (data) => ann.db.collection('addresses').doc(moved._id).update({ data });
+  assert.equal((await change({ street: 'High Street' })).stats.updated, 1);
+  await assert.rejects(change({ openid: 'of-another' }));
 });

@@ -39,6 +39,7 @@ struct Asked<'a> {
     operation: &'static str,
     /// `None` for an insert.
     query: Option<RawDocumentBuf>,
+    inserted: &'a [RawDocumentBuf],
     /// Whether it writes only the first match.
     is_single: bool,
 }
@@ -59,12 +60,17 @@ impl<'a> Asked<'a> {
             Op::Insert { .. } => ("add", None, false),
             _ => return None,
         };
+        let inserted = match op {
+            Op::Insert { documents, .. } => documents.as_slice(),
+            _ => &[],
+        };
         Some(Self {
             env,
             user,
             collection,
             operation,
             query,
+            inserted,
             is_single,
         })
     }
@@ -114,6 +120,7 @@ impl Router {
             collection,
             operation,
             query,
+            inserted: &[],
             is_single: false,
         };
         Box::pin(async move {
@@ -146,6 +153,11 @@ impl Router {
             ..Note::default()
         };
         let Some(query) = &asked.query else {
+            if let [document] = asked.inserted {
+                check_document(document).ok()?;
+                let fields = Document::try_from(&**document).ok()?;
+                note.own_field = own_field(&fields, &asked.user.openid).unwrap_or_default();
+            }
             return Some(note);
         };
         check_document(query).ok()?;

@@ -131,11 +131,20 @@ pub(super) fn lines(collection: &NotedCollection, page: &Page<'_>) -> Vec<String
         lines.extend(offer(rules));
     }
     let is_written = |rules: &RulesOutcome| rules.opened.iter().any(|action| action != "read");
+    let is_read_by_all = |rules: &RulesOutcome| {
+        ["READONLY", "ADMINWRITE"].contains(&rules.mode.as_str())
+            || rules.opened.iter().any(|action| action == "read")
+    };
+    let publishes = |rules: &RulesOutcome| rules.edit.is_some() && is_read_by_all(rules);
     for (applies, caution) in [
         (current.mode == "ADMINONLY", "closed_collection"),
         (
             collection.requests.iter().any(|request| request.is_visitor),
             "anonymous",
+        ),
+        (
+            !is_read_by_all(&current) && collection.alternatives.iter().any(publishes),
+            "read",
         ),
         (collection.alternatives.iter().any(is_written), "write"),
     ] {

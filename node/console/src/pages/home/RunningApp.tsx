@@ -12,6 +12,7 @@ const FILES = '_sys.files';
 const TONES: Record<string, Tone> = { served: 'ok', filtered: 'warn', missed: 'danger', refused: 'danger' };
 
 const isPreset = ({ mode }: RulesOutcome) => mode !== 'CUSTOM';
+const isReadByAll = ({ mode, opened }: RulesOutcome) => ['READONLY', 'ADMINWRITE'].includes(mode) || opened.includes('read');
 
 /** One member of `yunbase.json`. The console cannot write that file. */
 export function Edit({ edit: { path, json } }: { edit: ProjectEdit }) {
@@ -66,6 +67,9 @@ export function Collection({ collection }: { collection: NotedCollection }) {
         ))}
         {current?.mode === 'ADMINONLY' && <p className={styles.caution}>{t('caution.closed_collection')}</p>}
         {requests.some(({ isVisitor }) => isVisitor) && <p className={styles.caution}>{t('caution.anonymous')}</p>}
+        {current && !isReadByAll(current) && alternatives.some((rules) => rules.edit && isReadByAll(rules)) && (
+          <p className={styles.caution}>{t('caution.read')}</p>
+        )}
         {alternatives.some(({ opened }) => opened.some((action) => action !== 'read')) && (
           <p className={styles.caution}>{t('caution.write')}</p>
         )}

@@ -86,9 +86,13 @@ fn as_owner(note: &Note) -> Outcome {
     }
 }
 
+fn names_owner(note: &&Note) -> bool {
+    note.form.contains(r#""_openid":"#)
+}
+
 /// The condition of a rule that admits a request, and only for documents that name its user.
 fn own_condition(note: &Note) -> Option<String> {
-    let names_owner = note.is_by_id || note.form.contains(r#""_openid":"#);
+    let names_owner = note.is_by_id || names_owner(&note);
     match note.own_field.as_str() {
         _ if note.is_visitor => None,
         _ if names_owner && !is_foreign(note) && note.matches_own => Some(OWNER.to_owned()),
@@ -167,7 +171,7 @@ impl Usage<'_> {
             });
         }
         // Rules for the field that names the user show less than a preset that serves the same requests.
-        let names_user = self.notes.iter().any(|note| !note.own_field.is_empty());
+        let names_user = !self.own_fields().is_empty();
         if let Some((rules, opened)) = self.custom_rules()
             && ((names_user && opened.is_empty())
                 || alternatives.iter().all(|preset| preset.edit.is_none()))
@@ -198,6 +202,10 @@ impl Usage<'_> {
             is_custom && self.outcome(self.rules, note) == Outcome::Refused
         });
         let refused = refused.max_by_key(|note| note.last_at_ms);
+        // The same request may have worked for other users.
+        let harm = worst(notes, &|note| self.outcome(self.rules, note));
+        let is_worst = |note: &&Note| self.outcome(self.rules, note) == harm;
+        let notes = Vec::from_iter(notes.iter().copied().filter(is_worst));
         NotedRequest {
             operation: notes[0].operation.clone(),
             form: notes[0].form.clone(),
@@ -213,12 +221,30 @@ impl Usage<'_> {
         }
     }
 
+    /// The fields by which queries ask for the documents of their user.
+    fn own_fields(&self) -> BTreeSet<&str> {
+        let queries = self.notes.iter().filter(|note| note.operation != "add");
+        let fields = queries.map(|note| note.own_field.as_str());
+        fields.filter(|field| !field.is_empty()).collect()
+    }
+
+    /// A rule that keeps a user from creating a document that the queries of another would take for hers. `None` if the
+    /// app may need to.
+    fn own_creation(&self) -> Option<String> {
+        let mut fields = self.own_fields().into_iter();
+        let field = fields.next().filter(|_| fields.next().is_none())?;
+        let mut creations = (self.notes.iter()).filter(|note| action_of(note) == Action::Create);
+        (creations.all(|note| !note.is_visitor && note.own_field == field))
+            .then(|| format!("doc.{field} == auth.openid"))
+    }
+
     /// Custom rules that serve every request and open no more than that takes, with the actions that they open to all users.
     ///
     /// A custom rule refuses a query that a preset would narrow to the user's documents. Opening such a write would apply it to
     /// everybody's, so then there are no such rules.
     fn custom_rules(&self) -> Option<(Value, Vec<String>)> {
         let (mut rules, mut opened) = (Map::new(), Vec::new());
+        let own_creation = self.own_creation();
         for action in Action::ALL {
             let notes = Vec::from_iter(
                 self.notes
@@ -241,11 +267,23 @@ impl Usage<'_> {
                 Permission::When(expression) if !has_failed => json!(&*expression.source),
                 Permission::Nobody if notes.is_empty() => json!(false),
                 Permission::Everyone if is_custom => json!(true),
+                Permission::Everyone | Permission::Nobody
+                    if action == Action::Create && own_creation.is_some() =>
+                {
+                    json!(own_creation)
+                }
                 Permission::Everyone if !has_failed => open,
                 Permission::Owner | Permission::Nobody
                     if action != Action::Create && notes.iter().all(is_confined) =>
                 {
-                    json!(own_rule(notes.iter().copied())?)
+                    let rule = own_rule(notes.iter().copied())?;
+                    // Otherwise an update could pass her document off as that of another user.
+                    let keeps_name = action == Action::Update && !notes.iter().any(names_owner);
+                    match own_creation.as_ref().filter(|_| keeps_name) {
+                        Some(named) if rule == OWNER => json!(format!("{OWNER} && {named}")),
+                        Some(named) => json!(named),
+                        None => json!(rule),
+                    }
                 }
                 Permission::When(expression)
                     if (notes.iter().copied().filter(is_failed))
@@ -367,6 +405,32 @@ mod tests {
         ] {
             assert_eq!(judged(&rules, notes), expected, "{notes}");
         }
+    }
+
+    #[test]
+    fn a_user_may_create_documents_for_others_only_if_the_app_does() {
+        let named = "doc.buyer == auth.openid";
+        let both = format!("{OWNER} && {named}");
+        for (writes, expected) in [
+            ("add named", [named, &both]),
+            ("update id own", [named, &both]),
+            ("update id own, update named others", [named, named]),
+            ("add named, add", [SIGNED_IN, OWNER]),
+        ] {
+            let notes = Vec::from_iter(writes.split(", ").chain(["get named others"]).map(note));
+            let usage = Usage {
+                name: "orders",
+                notes: &Vec::from_iter(&notes),
+                rules: &Rules::Private,
+                rules_at_ms: 2,
+            };
+            let (rules, _) = usage.custom_rules().unwrap();
+            assert_eq!([&rules["create"], &rules["update"]], expected, "{writes}");
+        }
+        assert_eq!(
+            judged(&Rules::Private, "add named, get others"),
+            "filtered READONLY"
+        );
     }
 
     #[test]
