@@ -144,3 +144,21 @@ test('a timer that keeps running during a restore cancels no paid order', async 
   await site.cli('wechat', 'notices', '--retry', 'undone');
   await settled();
 });
+
+test('a dead letter runs again after a restore has undone its retry', async () => {
+  const source = `${PRELUDE}exports.main = async () => {
+    if (!(await db.collection('gifts').where({ _id: 'repaired' }).count()).total) throw new Error('not yet');
+    await db.collection('wallets').doc('ann').update({ data: { fen: db.command.inc(1) } });
+  };`;
+  await site.cli('db', 'collection', 'create', 'gifts');
+  await site.deploy({ give: { source, triggers: [{ name: 'give', type: 'change', collection: 'gifts', filter: { due: true }, retries: 1 }] } });
+  await site.cli('db', 'insert', 'gifts', '{"due": true}');
+  await until(async () => (await site.rows('fn', 'dead-letters')).length === 1);
+  await site.cli('db', 'insert', 'gifts', '{"_id": "repaired"}');
+  const [at, fen] = [await backUp(), await wallet()];
+  await site.cli('fn', 'dead-letters', 'give', '--retry', 'all');
+  assert.equal(await wallet(), fen + 1);
+  await restore(at);
+  await site.cli('fn', 'dead-letters', 'give', '--retry', 'all');
+  assert.equal(await wallet(), fen + 1);
+});

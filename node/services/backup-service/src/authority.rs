@@ -28,6 +28,7 @@ use yunbase_proto::{ReconcileRestoreRequest, ReconcileRestoreResponse};
 
 use super::area::Area;
 use super::settings::Settings;
+use super::unhandled::OUTCOMES_OF_TRIGGERS;
 use super::{LocalCluster, failed, scope};
 
 const PAGE_DOCUMENTS: usize = 500;
@@ -339,7 +340,7 @@ impl Reconciliation<'_> {
             }
             Step::Unhandled => Box::pin(self.list_unhandled(after)).await,
             Step::ForgetDeliveries => {
-                let of_triggers = doc! { "_id": { "$regex": "^system/[^/]+/change:" } };
+                let of_triggers = doc! { "_id": { "$regex": OUTCOMES_OF_TRIGGERS } };
                 let store = self.cluster.documents();
                 let removed = store.remove_all(&self.area.scope, RUNS, of_triggers);
                 Box::pin(removed).await.map(|()| Vec::new())

@@ -112,6 +112,9 @@ impl LocalCluster {
         Box::pin(self.hold_concurrent_notices(&open.record, settings.is_some()))
             .await
             .map_err(failed)?;
+        if settings.is_some() && !open.record.creates_environment {
+            Box::pin(self.forget_retries(env)).await.map_err(failed)?;
+        }
         changes.expect_id(RESTORES, env, &open);
         changes.remove(RESTORES, env);
         self.commit(changes).await?;

@@ -22,8 +22,24 @@ const RECORDED_BYTES_MAX: usize = 1 << 20;
 const READS_MAX: usize = 64;
 /// What a change takes besides its document.
 const CHANGE_BYTES: usize = 256;
+/// Matches the ids of the stored outcomes of triggers.
+pub(super) const OUTCOMES_OF_TRIGGERS: &str = "^system/[^/]+/change:";
 
 impl LocalCluster {
+    /// Lets restored dead letters run again. The environment has kept the outcomes of later retries, whose writes are undone.
+    pub(super) async fn forget_retries(&self, env: &str) -> Result<(), Failure> {
+        let (store, scope) = (self.documents(), scope(env));
+        let retryable = doc! { "attempts": { "$gt": 0 } };
+        let letters =
+            store.page::<Document>(&scope, DEAD_LETTERS, retryable, &["event"], Vec::new(), 1);
+        if letters.await?.records.is_empty() {
+            return Ok(());
+        }
+        let ended =
+            doc! { "_id": { "$regex": OUTCOMES_OF_TRIGGERS }, "outcome": { "$exists": true } };
+        store.remove_all(&scope, RUNS, ended).await
+    }
+
     async fn triggers(&self, scope: &Scope) -> Result<Vec<RawDocumentBuf>, Failure> {
         let (store, mut all, mut after) = (self.documents(), Vec::new(), Vec::new());
         loop {
