@@ -16,6 +16,8 @@ const LOG_NAMES = ['client_credential.rs', 'streams.rs', 'handler/streamed.rs', 
 const FALLBACKS = [`${GATEWAY}/unknown.rs`, 'node/protocols/s3/src/server.rs'];
 /** Its route is on the peer port, and its unit test shows that it admits only members. */
 const PEER_ROUTE = 'node/common/net/src/relay.rs';
+/** Its route exists only in a development build that is started with `YUNBASE_TEST_COSTS`. */
+const TEST_ROUTE = 'node/src/costs.rs';
 
 /** A file without its comments and unit tests. @param {string} file */
 const source = (file) => fs.readFileSync(path.join(ROOT, file), 'utf8').replace(/^\s*\/\/.*/gm, '').replace(/^#\[cfg\(test\)\]\nmod \w+ \{\n[^]*?^\}/gm, '');
@@ -48,7 +50,7 @@ function pathsOf(file, argument) {
 
 const routes = () => SERVER.flatMap((folder) => filesIn(folder, '.rs')).flatMap((file) => {
   const text = source(file);
-  if (!text.includes('Router') || file === PEER_ROUTE) return [];
+  if (!text.includes('Router') || [PEER_ROUTE, TEST_ROUTE].includes(file)) return [];
   if (!FALLBACKS.includes(file)) assert.doesNotMatch(text, /\.(nest|nest_service|route_service|fallback|fallback_service)\(/, `${file} adds routes in a way that ${__filename} does not list`);
   // Other methods of that name take a scope, or fewer than two arguments.
   return [...text.matchAll(/\.route\(\s*(?!\s|&?scope\b|\w*\))([^,]+),/g)].flatMap(([, argument]) => pathsOf(file, argument));

@@ -98,6 +98,8 @@ describe('a node', () => {
     assert.deepEqual(missing(described, rows.map(({ entry }) => entry.split(' ')[0])), []);
   });
 
+  test('serves no counts of costs', async () => assert.equal((await get(NOBODY, '/costs')).status, 404));
+
   for (const row of rows.toSorted((a, b) => !!requests[a.name]?.last - !!requests[b.name]?.last)) {
     test(row.name, async (t) => {
       const isRead = await check(row);

@@ -130,7 +130,7 @@ describe('one server with its backups in a bucket', () => {
     await destroy(site);
     const { status, stderr } = await restore(FILE, ['--at', at, '--paused', '--yes']);
     assert.equal(status, 0, stderr);
-    assert.match(stderr, /left to do:[^]*\(1\): yunbase wechat notices --retry undone --env prod/);
+    assert.match(stderr, /left to do:[^]*\(1\): yunbase wechat notices --retry undone --env prod\n.*orders of prod with the merchant's bill/);
     await site.restart(site.nodes[0]);
 
     const refunds = () => shop.outside.wechat.requests.filter(({ path }) => path.endsWith('/refunds')).length;

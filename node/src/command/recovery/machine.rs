@@ -51,6 +51,8 @@ pub(super) struct Restored {
     pub(super) lacked_outside_calls: bool,
     #[serde(default)]
     pub(super) undone_notices: u64,
+    #[serde(default)]
+    pub(super) has_merchants: bool,
     pub(super) problems: Vec<String>,
 }
 

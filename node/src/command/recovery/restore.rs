@@ -266,6 +266,7 @@ impl Recovery<'_> {
             let had_triggers = restore.had_triggers();
             let lacked_outside_calls = !restore.allowed(OUTSIDE_CALLS);
             let undone_notices = restore.undone_notices();
+            let has_merchants = restore.has_merchants();
             let problems = NewCluster::restore(restore).await?;
             self.progress.restored.insert(
                 env,
@@ -274,6 +275,7 @@ impl Recovery<'_> {
                     had_triggers,
                     lacked_outside_calls,
                     undone_notices,
+                    has_merchants,
                     problems,
                 },
             );
@@ -301,6 +303,9 @@ impl Recovery<'_> {
                     "deliver the payment notices from after the restored moment ({}): yunbase wechat notices --retry undone --env {env}",
                     restored.undone_notices
                 ));
+            }
+            if restored.has_merchants {
+                self.to_do.push(format!("compare the orders of {env} with the merchant's bill, and enter the payments and refunds made after the last backup"));
             }
             if !restored.had_triggers {
                 continue;

@@ -319,6 +319,9 @@ impl UndoArgs {
             let message = "no change matches the selection; see `yunbase db history`";
             return Err(CliError::new(Exit::NotFound, message));
         }
+        print_note(
+            "an undo takes back no payment, refund or message; if it reverts the record of one, the app may repeat it",
+        );
         if dry_run {
             return preview.print(output, true);
         }

@@ -343,7 +343,7 @@ impl Restore {
         }
         if !descends && restored.policy().compatibility() >= Compatibility::V0_6 {
             let text = format!(
-                "the copy calls no merchant, sender or service until you run `yunbase policy set {OUTSIDE_CALLS}=true` in"
+                "the copy calls no merchant, sender or service, so its timers may take paid orders for unpaid, until you run `yunbase policy set {OUTSIDE_CALLS}=true` in"
             );
             notes.extend(note("outside_calls_off", &text, vec![target.clone()]));
         } else if present.is_none_or(|now| now.policy().allows(OUTSIDE_CALLS)) {

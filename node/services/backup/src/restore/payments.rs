@@ -83,12 +83,22 @@ async fn read(chain: &Chain) -> Result<Payments> {
 }
 
 impl Restore {
+    /// Whether the environment took payments at the restored moment.
+    pub fn has_merchants(&self) -> bool {
+        self.has_documents("_sys.pay_merchants")
+    }
+
     /// Reads the later records, or warns that they are damaged.
     pub(super) async fn read_later_payments(&mut self) -> Result<()> {
         let lacks_present = self.plan.creates_environment
             || (self.notes.iter()).any(|one| one.kind == OTHER_HISTORY);
         if !lacks_present || self.settings.is_empty() || self.chain.env != self.plan.target {
             return Ok(());
+        }
+        if self.has_merchants() {
+            let text = "payments and refunds after the last backup are unknown; before timers run and refunds are made, compare the merchant's bill with the orders of";
+            let target = vec![self.plan.target.clone()];
+            self.notes.extend(note("unknown_payments", text, target));
         }
         let newest = self.newest().await?;
         if self.is_end_of(&newest) {
@@ -98,7 +108,7 @@ impl Restore {
             Ok(payments) => self.payments = payments,
             Err(error) => {
                 error.into_damage()?;
-                if self.has_documents("_sys.pay_merchants") {
+                if self.has_merchants() {
                     let text = "orders and payment notices from after the moment are missing, so compare with the merchant's bill; this later backup is damaged";
                     let damaged = vec![newest.id.clone()];
                     self.notes.extend(note("unread_payments", text, damaged));

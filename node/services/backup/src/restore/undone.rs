@@ -230,7 +230,7 @@ impl Restore {
         let later = self.of_later_orders(&ids).await?;
         let mut notes = Vec::from_iter(full_note(NOTE, &text, ids));
         if !is_whole && !notes.is_empty() {
-            let text = "delivering those notices repeats what the callbacks wrote to other collections, such as a credit to a wallet, and a callback that finds its order paid there skips the undone writes; restore the whole environment instead, or before the delivery restore each collection that they write to the same moment";
+            let text = "delivering those notices repeats what the callbacks wrote to other collections, also through triggers, such as a credit to a wallet, and a callback that finds its order paid there skips the undone writes; restore the whole environment instead, or before the delivery restore each collection that they write to the same moment";
             notes.extend(note("repeated_writes", text, vec![shown(self.plan.at_ms)]));
         }
         let text = "these paid orders were placed after the moment, so the app may lose them; enter them again before you deliver their notices, or refund them";

@@ -185,7 +185,7 @@ async fn check_repetitions(
     match compatibility(&policy).unwrap_or(Compatibility::NEWEST) >= Compatibility::V0_6 {
         true if !is_confirmed => Err(CliError::new(
             Exit::Unsafe,
-            "nothing was delivered; add --yes once each collection that the callbacks write is restored",
+            "nothing was delivered; add --yes once each collection that the callbacks or their triggers write is restored",
         )),
         needs_confirmation => Ok(needs_confirmation),
     }
