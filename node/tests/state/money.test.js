@@ -115,7 +115,7 @@ test('at the newest compatibility, a copy starts without outside calls', async (
   const at = await backUp();
   await site.cli('env', 'create', 'staging');
   for (const env of ['copy', 'staging']) {
-    assert.match(await restore(at, '--as', env), /calls no merchant.*outside_calls=true/);
+    assert.match(await restore(at, '--as', env), /can refund real money again.*\n.*calls no merchant.*outside_calls=true/);
     assert.equal(await outsideCalls(env), 'false');
   }
   await site.cli('policy', 'set', 'outside_calls=true', '--env', 'copy');

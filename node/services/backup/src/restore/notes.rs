@@ -341,6 +341,10 @@ impl Restore {
         if source == target {
             return Ok(notes);
         }
+        if self.has_merchants() {
+            let text = "a copy does not know the payments and refunds after the moment, so with outside calls it can refund real money again; to take a shop back, restore it in place instead of using";
+            notes.extend(note("copied_payments", text, vec![target.clone()]));
+        }
         if !descends && restored.policy().compatibility() >= Compatibility::V0_6 {
             let text = format!(
                 "the copy calls no merchant, sender or service, so its timers may take paid orders for unpaid, until you run `yunbase policy set {OUTSIDE_CALLS}=true` in"

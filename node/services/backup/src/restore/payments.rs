@@ -96,7 +96,7 @@ impl Restore {
             return Ok(());
         }
         if self.has_merchants() {
-            let text = "payments and refunds after the last backup are unknown; before timers run and refunds are made, compare the merchant's bill with the orders of";
+            let text = "payments and refunds after the last backup are unknown; before timers run and refunds are made (`recovery restore --paused` stops both), compare the merchant's bill with the orders of";
             let target = vec![self.plan.target.clone()];
             self.notes.extend(note("unknown_payments", text, target));
         }
