@@ -41,8 +41,13 @@ async function openTrace(page: Page, requestId: string): Promise<void> {
 }
 
 async function chooseUser(page: Page, username: string): Promise<void> {
-  await page.getByRole('combobox', { name: 'Run as user' }).fill(username);
-  await page.getByRole('option', { name: username }).click();
+  const field = page.getByRole('combobox', { name: 'Run as user' });
+  // The list opens only for text that is typed after the users have loaded.
+  await expect(async () => {
+    await field.clear();
+    await field.fill(username);
+    await page.getByRole('option', { name: username }).click({ timeout: 5000 });
+  }).toPass();
 }
 
 test('从客户端错误的请求 ID 找到抛出异常的那一行', async ({ page }) => {
