@@ -8,7 +8,7 @@ const { promisify } = require('node:util');
 const { offer } = require('../busy-day/arrivals');
 const { Yunbase } = require('../query-benchmark/yunbase');
 const { parseOptions } = require('./compare');
-const { memoryMib } = require('./cpu');
+const { awaitIdle, memoryMib } = require('./cpu');
 const { random } = require('./shop');
 const { signInUsers } = require('./users');
 
@@ -94,6 +94,7 @@ async function main() {
   const [count, rate] = [options.documents, options.rate].map(Number);
   const users = await signInUsers(yunbase, 100);
   await openShop(count);
+  await awaitIdle(yunbase.pids);
   const next = () => ({ name: 'buy', user: users[random(users.length)], event: { good: idOf(random(count)) }, isCorrect: (/** @type {Buffer} */ body) => body.includes('ordered') });
   await offer({ call }, { rate: rate / 4, seconds: 8, next });
   for (const goods of [Math.ceil(count / 10), count]) {
@@ -104,7 +105,7 @@ async function main() {
     const done = await Promise.all(slices);
     const [calls, errors] = ['calls', 'errors'].map((name) => done.reduce((sum, slice) => sum + slice[name], 0));
     const wrong_goods = await wrongGoods();
-    const first_failure = wrong_goods ? 'wrong goods' : done.flatMap(({ failures }) => Object.keys(failures))[0];
+    const first_failure = wrong_goods ? 'wrong goods' : done.flatMap(({ failures }) => Object.values(failures))[0]?.example;
     const [mistake_p99_us, undo_p99_us] = [done.slice(0, firstOfUndo), done.slice(firstOfUndo)].map((part) => Math.max(0, ...part.map(({ p99_us }) => p99_us)));
     console.log(JSON.stringify({ name: 'undo', ...run, calls, errors, mistake_p99_us, undo_p99_us, wrong_goods, first_failure }));
   }

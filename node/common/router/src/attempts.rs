@@ -36,7 +36,7 @@ impl Router {
         let is_current = match lookup.level {
             ReadLevel::Stale => self.lives_here(&local),
             ReadLevel::Lease | ReadLevel::Linearizable => {
-                self.keeps_up(&local) && local.needs_no_barrier(env)
+                self.serves_reads(&local) && local.needs_no_barrier(env)
             }
         };
         // Other collections are counted in the figures of their environment.
@@ -59,7 +59,7 @@ impl Router {
                 // Without group 0, a node knows no other node to ask.
                 ReadLevel::Stale if group.0 == 0 => !local.group().is_quarantined(),
                 ReadLevel::Stale => self.lives_here(local),
-                ReadLevel::Lease | ReadLevel::Linearizable => self.keeps_up(local),
+                ReadLevel::Lease | ReadLevel::Linearizable => self.serves_reads(local),
             });
             let attempt = if let Some(local) = local {
                 let read = local.read(env, op.clone(), call.read_level, call.deadline, request_id);

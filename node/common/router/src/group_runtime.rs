@@ -2,6 +2,7 @@
 //!
 //! This file has the group's state, its leadership and its proposals; `read` and `write` run the operations.
 
+mod lag;
 mod read;
 mod write;
 
@@ -24,6 +25,7 @@ use yunbase_docdb_core::urgency::Urgency;
 use yunbase_docdb_core::{Database, limits};
 use yunbase_insight::Recorder;
 
+use self::lag::Lag;
 use crate::confirmations::Confirmations;
 use crate::cursors::Cursors;
 use crate::disk_space::Reserve;
@@ -64,6 +66,7 @@ pub struct GroupRuntime {
     applied: watch::Receiver<u64>,
     scans: Arc<Scans>,
     confirmations: Confirmations,
+    lag: Lag,
     /// One at a time.
     pattern_writes: Arc<Semaphore>,
     spill: SpillFolder,
@@ -97,6 +100,7 @@ impl GroupRuntime {
             leadership,
             applied,
             confirmations: Confirmations::default(),
+            lag: Lag::new(Instant::now()),
             pattern_writes: Arc::new(Semaphore::new(1)),
             spill,
             recorder,

@@ -308,7 +308,7 @@ impl Router {
     pub fn has_replica_of(&self, env: &str) -> bool {
         let group = self.map.get().group_of(env);
         let local = group.and_then(|group| self.group(group));
-        local.is_some_and(|local| self.keeps_up(&local))
+        local.is_some_and(|local| self.serves_reads(&local))
     }
 
     /// Applies a management command in `group`, wherever the cluster map places `env`.
@@ -338,6 +338,11 @@ impl Router {
     /// Whether the replica here gets what is written. A follower whose disk is full does not, and a read would wait for it in vain.
     pub(crate) fn keeps_up(&self, local: &GroupRuntime) -> bool {
         self.lives_here(local) && (local.group().disk_room() != DiskRoom::Full || local.is_leader())
+    }
+
+    /// Whether linearizable reads use the replica here. Otherwise they go to the leader.
+    fn serves_reads(&self, local: &GroupRuntime) -> bool {
+        self.keeps_up(local) && !local.lags()
     }
 }
 

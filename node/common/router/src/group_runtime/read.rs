@@ -13,6 +13,7 @@ use yunbase_docdb_core::{Budget, Database, Error, Examined};
 use yunbase_insight::Ran;
 use yunbase_insight::queries::{CostlyQueries, cause_of_read};
 
+use super::lag::BARRIER_WAIT_MAX;
 use super::{Attempt, GroupRuntime};
 use crate::read_cost::ReadCost;
 use crate::scans::{Job, Profile, Search};
@@ -31,6 +32,11 @@ impl GroupRuntime {
         is_current
     }
 
+    /// Whether this follower has recently been too far behind to answer a read.
+    pub(crate) fn lags(&self) -> bool {
+        self.lag.diverts(Instant::now) && !self.is_leader()
+    }
+
     /// Carries out a read on this node's replica; `request_id` is what it is remembered by should it be costly.
     pub async fn read(
         &self,
@@ -40,7 +46,6 @@ impl GroupRuntime {
         deadline: Instant,
         request_id: &str,
     ) -> Attempt<OpReply> {
-        let late = tokio::time::Instant::from_std(deadline);
         let cursor = match cursors::Request::of(&op) {
             Ok(Some(_)) if !self.is_leader() => return Attempt::NotLeader(self.leader()),
             Ok(cursor) => cursor,
@@ -59,10 +64,19 @@ impl GroupRuntime {
             ReadLevel::Linearizable => Some(Barrier::Quorum),
         };
         let began = Instant::now();
-        if let Some(barrier) = barrier
-            && let Err(error) = self.group.read_barrier_by(barrier, late).await
-        {
-            return self.no_barrier(error);
+        if let Some(barrier) = barrier {
+            // Without group 0, a node knows no other node to ask.
+            let may_divert = self.id().0 != 0 && !self.is_leader();
+            let patience =
+                Some(began + BARRIER_WAIT_MAX).filter(|end| may_divert && *end < deadline);
+            let late = patience.unwrap_or(deadline).into();
+            if let Err(error) = self.group.read_barrier_by(barrier, late).await {
+                let now = Instant::now();
+                if patience.is_some_and(|end| now >= end) && self.leader().is_some() {
+                    self.lag.note(now);
+                }
+                return self.no_barrier(error);
+            }
         }
         if barrier == Some(Barrier::Quorum) {
             shared_barrier::pass(self.id());

@@ -100,6 +100,13 @@ impl GroupRuntime {
             let command = match step {
                 Ok(Step::Propose(command)) => command,
                 Ok(Step::Done(reply)) => return Attempt::Done(Ok(reply)),
+                // A forwarded write has a deadline for each attempt, and the next attempt resumes it.
+                Err(failure)
+                    if Instant::now() >= deadline && (has_begun || planner.has_matched()) =>
+                {
+                    let reason = "this write ran out of time between two steps, so some of its documents may be written";
+                    return Attempt::Unknown(format!("{reason}: {}", failure.message));
+                }
                 Err(failure) => return refused(failure, has_begun),
             };
             // Those of others find at most one of these before them in the log.
@@ -142,6 +149,13 @@ impl GroupRuntime {
 enum Planner {
     Direct(Box<WritePlan>),
     Searching(Search<Lookup>),
+}
+
+impl Planner {
+    /// Whether this attempt or an earlier one has written a part of the documents.
+    fn has_matched(&self) -> bool {
+        matches!(self, Self::Searching(search) if search.with_job(|lookup| lookup.plan.has_matched()))
+    }
 }
 
 /// A write that has to find its documents.
