@@ -227,3 +227,58 @@ impl Job for Lookup {
         queries.write_advised(ran, &self.plan, self.changed, findings);
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use bson::doc;
+    use yunbase_docdb_core::op::Op;
+    use yunbase_rules::testing::{ENV, insert, update_all};
+
+    use super::*;
+    use crate::user::tests::{as_admin, pair};
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_write_that_runs_out_of_time_half_done_can_be_resumed() {
+        let pair = pair().await;
+        let collection = "c".to_owned();
+        as_admin(&pair.near, Op::CreateCollection { collection }).await;
+        for first in (0..8000).step_by(500) {
+            let documents = (first..first + 500).map(|id| doc! { "_id": id, "kind": id % 4 });
+            as_admin(&pair.near, insert("c", &Vec::from_iter(documents))).await;
+        }
+        let runtime = pair.near.router.groups().remove(0);
+        let later = Instant::now() + Duration::from_secs(60);
+        let Attempt::Done(Ok(session)) = runtime.open_session(later).await else {
+            panic!("no session");
+        };
+        let session = yunbase_base::call::SessionSequence {
+            session,
+            sequence: 1,
+        };
+        let mut has_begun = false;
+        for millis in 1.. {
+            let request = WriteRequest {
+                env: ENV.to_owned(),
+                op: update_all("c", doc! { "kind": 0 }, doc! { "$inc": { "n": 1 } }),
+                session,
+                deadline: Instant::now() + Duration::from_millis(millis),
+            };
+            match runtime.write(request, "r1").await {
+                Attempt::Done(Ok(OpReply::Updated { modified, .. })) => {
+                    return assert_eq!(modified, 2000);
+                }
+                Attempt::Done(Err(failure)) => {
+                    assert!(!has_begun || failure.retry == Retry::Safe, "{failure}")
+                }
+                _ => {}
+            }
+            let count = Op::Count {
+                collection: "c".to_owned(),
+                filter: bson::rawdoc! { "n": 1 },
+            };
+            has_begun = as_admin(&pair.near, count).await != OpReply::Counted { count: 0 };
+        }
+    }
+}
