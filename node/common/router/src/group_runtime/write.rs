@@ -270,7 +270,7 @@ mod tests {
                     return assert_eq!(modified, 2000);
                 }
                 Attempt::Done(Err(failure)) => {
-                    assert!(!has_begun || failure.retry == Retry::Safe, "{failure}")
+                    assert!(!has_begun || failure.retry == Retry::Safe, "{failure}");
                 }
                 _ => {}
             }
