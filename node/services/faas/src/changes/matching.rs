@@ -101,6 +101,7 @@ impl Matcher {
 
 impl ChangeTrigger {
     /// The filter as a query.
+    #[doc(hidden)]
     pub fn query(&self) -> Result<RawDocumentBuf, String> {
         query(&self.filter)
     }
