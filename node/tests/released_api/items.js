@@ -1,7 +1,7 @@
 'use strict';
 // Splits tokens into the items that a release build for Linux has.
 
-const { after, elements, print } = require('./tokens');
+const { after, elements, print, tokenize } = require('./tokens');
 
 /** @typedef {import('./tokens').Token} Token */
 /** @typedef {{attributes: Token[][], isPublic: boolean, tokens: Token[]}} Declaration `tokens` follow the visibility. */
@@ -55,6 +55,19 @@ function parseItems([...source]) {
   return items.filter(isEnabled);
 }
 
+/** Makes items with `#[doc(hidden)]` private, and disables such members of traits and enums. @param {Token[]} source @returns {Token[]} */
+function withoutHidden(source) {
+  const tokens = source.map((token) => ({ ...token, inner: withoutHidden(token.inner) }));
+  for (let at = 0; at < tokens.length; at++) {
+    if (tokens[at].text !== '#' || print(tokens[at + 1].inner) !== 'doc(hidden)') continue;
+    let next = at;
+    while (tokens[next].text === '#') next += 2;
+    if (tokens[next].text !== 'pub') tokens[at + 1].inner = tokenize('cfg(any())');
+    else if (tokens[next + 1].text !== '(') tokens.splice(next, 1);
+  }
+  return tokens;
+}
+
 /** The segments of the path at the front of `tokens`. @param {Token[]} tokens @returns {string[]} */
 function pathOf([first, next, ...rest]) {
   return [first.text, ...(next?.text === '::' ? pathOf(rest) : [])];
@@ -74,4 +87,4 @@ function parseUse(tokens, prefix = []) {
   return [{ name: last === '*' ? last : (after(tokens, 'as')[0]?.text ?? path.at(-1)), path }];
 }
 
-module.exports = { parseItems, parseList, parseUse, pathOf };
+module.exports = { parseItems, parseList, parseUse, pathOf, withoutHidden };

@@ -3,7 +3,7 @@
 
 const fs = require('node:fs');
 const path = require('node:path');
-const { parseItems, parseUse } = require('./items');
+const { parseItems, parseUse, withoutHidden } = require('./items');
 const { expand } = require('./macros');
 const { tokenize } = require('./tokens');
 
@@ -13,6 +13,9 @@ const { tokenize } = require('./tokens');
 
 /** @param {string[]} parts */
 const read = (...parts) => fs.readFileSync(path.join(...parts), 'utf8');
+
+/** @param {Target} target */
+const isPrivate = (target) => typeof target === 'object' && 'isPublic' in target && !target.isPublic;
 
 class Module {
   /** A name can stand for both a module and a function. @type {Map<string, Map<Target, {isPublic: boolean}>>} */
@@ -55,7 +58,7 @@ class Module {
   /** @param {import('./items').Item} item @param {string} folder @returns {Module} */
   #loadChild({ tokens, body }, folder) {
     const file = fs.existsSync(`${folder}.rs`) ? `${folder}.rs` : path.join(folder, 'mod.rs');
-    return new Module(this.workspace, this.crateFolder, this).load(tokens.length > 2 ? body : tokenize(read(file)), folder);
+    return new Module(this.workspace, this.crateFolder, this).load(tokens.length > 2 ? body : this.workspace.tokensOf(file), folder);
   }
 
   /** The declarations of the crate's protocol stand for the code that is generated from them. */
@@ -88,7 +91,7 @@ class Module {
   link(explicit) {
     for (const { name, path: imported, isPublic } of this.imports) {
       for (const target of this.resolve(imported)) {
-        if (name !== '*') this.bind(name, target, isPublic);
+        if (name !== '*') this.bind(name, target, isPublic && !isPrivate(target));
         if (name !== '*' || !(target instanceof Module)) continue;
         for (const [inner, targets] of target.names) {
           if (!explicit.has(inner)) targets.forEach((binding, one) => this.bind(inner, one, isPublic && binding.isPublic));
@@ -105,14 +108,15 @@ class Workspace {
   modules = [];
   bindings = 0;
 
-  /** @param {string} root */
-  constructor(root) {
+  /** @param {string} root @param {boolean} hasHidden Whether items with `#[doc(hidden)]` count as public. */
+  constructor(root, hasHidden) {
+    this.hasHidden = hasHidden;
     for (const [, member] of (/^members = \[[^\]]*/m.exec(read(root, 'Cargo.toml'))?.[0] ?? '').matchAll(/"(.*?)"/g)) {
       const folder = path.join(root, member);
       const manifest = read(folder, 'Cargo.toml');
       const name = /^name = "(.*)"/m.exec(manifest)?.[1].replaceAll('-', '_');
       const file = path.join(folder, /^\[lib\][^[]*^path = "(.*)"/m.exec(manifest)?.[1] ?? 'src/lib.rs');
-      if (name && fs.existsSync(file)) this.crates.set(name, new Module(this, folder).load(tokenize(read(file)), path.dirname(file)));
+      if (name && fs.existsSync(file)) this.crates.set(name, new Module(this, folder).load(this.tokensOf(file), path.dirname(file)));
     }
     const explicit = this.modules.map(({ names, imports }) => new Set([...names.keys(), ...imports.map(({ name }) => name)]));
     this.#link(explicit);
@@ -125,6 +129,12 @@ class Workspace {
     this.#link(explicit);
   }
 
+  /** @param {string} file */
+  tokensOf(file) {
+    const tokens = tokenize(read(file));
+    return this.hasHidden ? tokens : withoutHidden(tokens);
+  }
+
   /** @param {Set<string>[]} explicit */
   #link(explicit) {
     for (let known = -1; known < this.bindings; ) {
@@ -134,4 +144,4 @@ class Workspace {
   }
 }
 
-module.exports = { Module, Workspace };
+module.exports = { Module, Workspace, isPrivate };

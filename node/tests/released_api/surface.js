@@ -4,7 +4,7 @@
 
 const { implFacts, itemFacts } = require('./facts');
 const { pathOf } = require('./items');
-const { Module, Workspace } = require('./modules');
+const { Module, Workspace, isPrivate } = require('./modules');
 
 /** @typedef {import('./modules').Target} Target */
 
@@ -16,7 +16,6 @@ const PLAIN_IMPL = /^impl \w+( \+ \w+)*$/;
 function implementations({ modules }) {
   /** @type {Map<Target, string[]>} */
   const byType = new Map();
-  const isPrivate = (/** @type {Target} */ target) => typeof target === 'object' && 'isPublic' in target && !target.isPublic;
   for (const item of modules.flatMap(({ impls }) => impls)) {
     const { type, trait, facts } = implFacts(item);
     if (trait.some((_, at) => item.scope.resolve(pathOf(trait.slice(at))).some(isPrivate))) continue;
@@ -25,9 +24,9 @@ function implementations({ modules }) {
   return byType;
 }
 
-/** Every public path, with its facts. @param {string} root */
-function surface(root) {
-  const workspace = new Workspace(root);
+/** Every public path, with its facts. @param {string} root @param {boolean} hasHidden */
+function surface(root, hasHidden) {
+  const workspace = new Workspace(root, hasHidden);
   const implemented = implementations(workspace);
   /** @type {{path: string, target: Target, facts: string[]}[]} */
   const found = [];
@@ -48,10 +47,10 @@ function surface(root) {
   return found;
 }
 
-/** An item with several paths has its members only under the first. @param {string} root */
+/** Hidden items are omitted, and an item with several paths has its members only under the first. @param {string} root */
 function record(root) {
   const seen = new Set();
-  return surface(root).map(({ path, target, facts: [first, ...rest] }) => {
+  return surface(root, false).map(({ path, target, facts: [first, ...rest] }) => {
     const members = seen.has(target) ? [] : rest;
     seen.add(target);
     const traits = members.filter((fact) => PLAIN_IMPL.test(fact)).sort().join('').replace(/(?<!^)impl /g, ' + ');
@@ -59,18 +58,20 @@ function record(root) {
   }).join('');
 }
 
-/** The recorded facts that do not hold in a source tree. @param {string} recorded @param {string} root */
-function broken(recorded, root) {
-  const present = new Set(surface(root).flatMap(({ path, facts }) => facts.map((fact) => `${path} ${fact}`)));
+/** Each fact of a record, after its path. @param {string} recorded */
+function factsOf(recorded) {
   let path = '';
   return recorded.trimEnd().split('\n').flatMap((line) => {
     path = line.split(' ')[0] || path;
     const fact = line.slice(line.indexOf(' ')).trim();
     const facts = PLAIN_IMPL.test(fact) ? fact.replaceAll(' + ', '\nimpl ').split('\n') : [fact];
-    return facts.map((one) => `${path} ${one}`).filter((one) => !present.has(one));
+    return facts.map((one) => `${path} ${one}`);
   });
 }
 
+/** The facts that hold in a source tree. The records up to 0.5.0 have hidden items too. @param {string} root */
+const presentIn = (root) => new Set([true, false].flatMap((hasHidden) => surface(root, hasHidden)).flatMap(({ path, facts }) => facts.map((fact) => `${path} ${fact}`)));
+
 if (require.main === module) process.stdout.write(record(process.argv[2] ?? '.'));
 
-module.exports = { broken, record };
+module.exports = { factsOf, presentIn, record };

@@ -6,14 +6,27 @@ const fs = require('node:fs');
 const os = require('node:os');
 const path = require('node:path');
 const { after, test } = require('node:test');
-const { broken, record } = require('./surface');
+const { factsOf, presentIn, record } = require('./surface');
 
-for (const release of ['0.2.0', '0.3.0', '0.4.0', '0.5.0']) {
+const RELEASES = ['0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0'];
+const SOURCE = path.join(__dirname, '../../..');
+
+const released = (release) => factsOf(fs.readFileSync(path.join(__dirname, `${release}.txt`), 'utf8'));
+const without = (facts, others) => facts.filter((fact) => !others.has(fact));
+const broken = (recorded, folder) => without(factsOf(recorded), presentIn(folder));
+
+const present = presentIn(SOURCE);
+for (const release of RELEASES) {
   test(`the public items of ${release} are unchanged`, () => {
-    const missing = broken(fs.readFileSync(path.join(__dirname, `${release}.txt`), 'utf8'), path.join(__dirname, '../../..'));
+    const missing = without(released(release), present);
     assert.ok(missing.length === 0, `programs written against ${release} depend on these, which were changed or removed:\n${missing.join('\n')}`);
   });
 }
+
+test('only the SDK has new public items', () => {
+  const added = without(factsOf(record(SOURCE)), new Set(RELEASES.flatMap(released))).filter((fact) => !/^yunbase_client\b|^\S+ impl /.test(fact));
+  assert.ok(added.length === 0, `make these private, or mark them with #[doc(hidden)]:\n${added.join('\n')}`);
+});
 
 const SAMPLE = {
   'Cargo.toml': 'members = ["node", "base"]',
@@ -79,4 +92,19 @@ test('a compatible change is accepted', () => {
   ]) {
     assert.deepEqual(broken(record(sample()), sample(from, to)), [], `${from} to ${to}`);
   }
+});
+
+test('a record omits hidden items', () => {
+  const plain = record(sample());
+  for (const [from, added] of [
+    ['pub const', 'pub fn extra() {}'],
+    ['pub const', 'pub mod extra { pub struct Inner; }'],
+    ['pub fn get', '#[inline] pub fn extra(&self) {}'],
+    ['fn put', 'fn extra(&self) {}'],
+    ['First', 'Extra,'],
+  ]) {
+    assert.notEqual(record(sample(from, `${added} ${from}`)), plain, added);
+    assert.equal(record(sample(from, `#[doc(hidden)] ${added} ${from}`)), plain, added);
+  }
+  assert.equal(record(sample('pub const', 'mod inner { #[doc(hidden)] pub struct Extra; } pub use inner::Extra; pub const')), plain);
 });
