@@ -18,11 +18,12 @@ const checks030 = require('./release-0.3.0/checks');
 const checks040 = require('./release-0.4.0/checks');
 const { assertRecoveredFiles, recover } = require('./release-0.4.0/recovery');
 const checks050 = require('./release-0.5.0/checks');
+const checks060 = require('./release-0.6.0/checks');
 const { HTTP_ADDRESS } = require('./server');
 
 const { COPY_ENV, DELETED_ENV, ENV, FUTURE_ENV, KEY, PURGED_ENV, STAGES } = content;
 /** The checks of what each release adds to the contents of 0.2.0. */
-const RELEASES = { '0.2.0': {}, '0.3.0': checks030, '0.4.0': checks040, '0.5.0': checks050 };
+const RELEASES = { '0.2.0': {}, '0.3.0': checks030, '0.4.0': checks040, '0.5.0': checks050, '0.6.0': checks060 };
 /** The generated values of the release that is unpacked. */
 let expected;
 /** Whether that release prefixed redirects and inferred the types of undeclared CSV. */

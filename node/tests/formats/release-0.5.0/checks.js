@@ -17,7 +17,7 @@ async function assertPolicy() {
 
 /** The cluster and its backups have these. @type {import('../release-0.3.0/checks').Checks} */
 const added = {
-  'the policy has the six settings of `init`, and no compatibility': assertPolicy,
+  'the policy has the six settings, and its compatibility': assertPolicy,
 
   'the automatic index that was kept is ready, and finds plain values and arrays': async () => {
     assert.deepEqual(columns(await automaticIndexes(), 'name', 'state', 'cause'), [['auto_shelf_1', 'ready', 'find {"shelf":"?"}']]);

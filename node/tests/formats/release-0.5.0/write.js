@@ -9,11 +9,9 @@ const { until } = require('../../lib/wait');
 const { FUTURE_ENV } = require('../release-0.2.0/content');
 const { backup, cli } = require('../release-0.2.0/operator');
 const { createCollection, write } = require('../release-0.2.0/write');
-const { additions } = require('../release-0.4.0/write');
+const previous = require('../release-0.4.0/write');
 const { PATCHED, STOCK, SWITCHES } = require('./content');
 const { automaticIndexes, onStock } = require('./stock');
-
-const previous = additions(__dirname);
 
 /** @param {string} field */
 const causeIndex = (field) => until(async () => {
@@ -21,8 +19,7 @@ const causeIndex = (field) => until(async () => {
   return (await automaticIndexes()).some(({ name, state }) => name === `auto_${field}_1` && state === 'ready');
 }, { failOnError: true });
 
-async function lasting() {
-  const earlier = await previous.lasting();
+async function writeStock() {
   await cli('policy', 'set', ...Object.entries(SWITCHES).map((setting) => setting.join('=')), '--env', FUTURE_ENV);
   await createCollection(FUTURE_ENV, 'stock', STOCK.slice(0, 1000));
   await onStock('insert', { documents: STOCK.slice(1000) });
@@ -30,7 +27,19 @@ async function lasting() {
   await cli('db', 'index', 'drop', 'stock', 'auto_maker_1', '--env', FUTURE_ENV);
   await backup('create', '--env', FUTURE_ENV);
   await onStock('insert', { documents: [PATCHED] });
-  return earlier;
 }
 
-write(__dirname, { ...previous, lasting });
+/** @param {string} destination */
+function additions(destination) {
+  const earlier = previous.additions(destination);
+  const lasting = async () => {
+    const values = await earlier.lasting();
+    await writeStock();
+    return values;
+  };
+  return { ...earlier, lasting };
+}
+
+if (require.main === module) write(__dirname, additions(__dirname));
+
+module.exports = { additions };
