@@ -1,6 +1,7 @@
 'use strict';
 // Three nodes are upgraded as docs/upgrading.md says, behind the shipped nginx file. Phones with the previous release's client
-// send calls at a fixed rate, and only that client repeats a request.
+// send calls at a fixed rate, and only that client repeats a request. The project then moves to the newest `compatibility`, as
+// docs/older-projects.md says.
 //
 // YUNBASE_PREVIOUS_BIN names the previous release. Without it, this build stands in for both.
 
@@ -13,9 +14,11 @@ const vm = require('node:vm');
 const { Customers } = require('../../../deploy/benchmarks/faults/customers');
 const { APPID, ORDER_FUNCTION } = require('../../../deploy/benchmarks/faults/shop');
 const { createCertificate, scratch, start, write } = require('../internet/programs');
+const { NEWEST } = require('../lib/compatibility');
 const { BINARY } = require('../lib/processes');
 const { retry, until } = require('../lib/wait');
 const { Site, filesIn, stop } = require('../recovery/operator');
+const { PRELUDE, Shop } = require('../state/shop');
 const { startStandIn } = require('../wechat/stand-in');
 
 const { YUNBASE_PREVIOUS_BIN, YUNBASE_UPGRADE_RATE = 6 } = process.env;
@@ -28,10 +31,16 @@ const SLOW_ORDERS = 6;
 /** How long the cluster serves in each state. */
 const STAGE_MS = 5000;
 const POLLING = { intervalMs: 500 };
+const CHECKOUT = `${PRELUDE}exports.main = (event) => cloud.cloudPay.unifiedOrder({ body: 'tea', outTradeNo: event.number, totalFee: 100, functionName: 'paid' });`;
+const PAID = `${PRELUDE}exports.main = async ({ outTradeNo }) => {
+  await db.collection('payments').doc(outTradeNo).set({ data: { isPaid: true } });
+  return { errcode: 0 };
+};`;
 
 const site = new Site(PORT, { groups: 8, public_url: PUBLIC_URL, trusted_proxies: ['127.0.0.1'] });
 site.binary = path.resolve(YUNBASE_PREVIOUS_BIN || BINARY);
 site.variables.YUNBASE_BACKUP_REPO = path.join(scratch, 'repository');
+const shop = new Shop(site);
 const certificate = createCertificate('nginx');
 
 /** Writes the shipped file with local addresses. The node with the number `down` gets no requests. */
@@ -59,14 +68,16 @@ async function openShop(t) {
   await site.startThree();
   const wechat = await startStandIn({ apps: { [APPID]: 'app-secret' } });
   t.after(() => wechat.close());
+  shop.outside = { wechat };
+  await shop.rpc('Wechat/SetPayMerchant', { env: site.env, ...wechat.pay.credentials, baseUrl: wechat.url });
   await site.cli('wechat', 'set', APPID, '--secret-file', write('app.secret', 'app-secret'), '--base-url', wechat.url);
   await site.cli('policy', 'set', 'shared_workers=true');
-  for (const collection of ['items', 'plain', 'keyed', 'notes']) {
+  for (const collection of ['items', 'plain', 'keyed', 'notes', 'payments']) {
     await site.cli('db', 'collection', 'create', collection);
     await site.cli('rules', 'set', collection, 'readonly');
   }
   await site.cli('db', 'insert', 'items', '{"_id": "tea"}');
-  await site.deploy({ order: { source: ORDER_FUNCTION } });
+  await site.deploy({ order: { source: ORDER_FUNCTION }, checkout: { source: CHECKOUT }, paid: { source: PAID } });
   const project = path.join(scratch, 'sample');
   await site.cli('init', project, '--env', site.env, '--url', PUBLIC_URL);
   const client = fs.readFileSync(filesIn(project).find((file) => file.endsWith('/wx-cloud.js')), 'utf8');
@@ -100,6 +111,28 @@ async function upgrade(t, nginx, customers) {
   await sleep(2 * STAGE_MS);
 }
 
+async function raiseCompatibility() {
+  await site.cli('policy', 'show');
+  await site.refuses(['policy', 'set', `compatibility=${NEWEST}`, '--dry-run'], 2, /"paid": {"callers": \["@wechat"\]}/);
+  write('yunbase.json', JSON.stringify({ policy: { compatibility: NEWEST }, functions: { paid: { callers: ['@wechat'] } } }));
+  await site.cli('deploy', scratch);
+  assert.equal((await site.rows('policy', 'show')).find(({ setting }) => setting === 'compatibility').value, NEWEST);
+  await sleep(2 * STAGE_MS);
+}
+
+/** One payment is begun before the upgrade, and one after the last step. */
+async function operate(t, nginx, customers) {
+  const call = (name, data) => customers.phones[0].wx.cloud.callFunction({ name, data });
+  const checkOut = async (number) => (await call('checkout', { number })).result.payment;
+  const earlier = await checkOut('earlier-order');
+  await upgrade(t, nginx, customers);
+  await raiseCompatibility();
+  for (const payment of [earlier, await checkOut('later-order')]) await shop.pay(payment);
+  assert.deepEqual(await site.findings(/pay_(und|call)|callback|app_/), []);
+  await assert.rejects(call('paid', { outTradeNo: 'forged-order' }), /callers/);
+  assert.deepEqual(await site.ids('payments'), ['earlier-order', 'later-order']);
+}
+
 test('no call or watch fails, and each order and write is stored once', async (t) => {
   const customers = await openShop(t);
   const nginx = start('nginx', ['-e', 'stderr', '-c', configureNginx()]);
@@ -110,7 +143,7 @@ test('no call or watch fails, and each order and write is stored once', async (t
   await nginx.ready(() => nginx.log.includes('start worker process'));
   await customers.enter();
   const end = new AbortController();
-  await Promise.all([customers.visit(Number(YUNBASE_UPGRADE_RATE), end.signal, MIX), upgrade(t, nginx, customers).finally(() => end.abort())]);
+  await Promise.all([customers.visit(Number(YUNBASE_UPGRADE_RATE), end.signal, MIX), operate(t, nginx, customers).finally(() => end.abort())]);
 
   const callsOf = (kind) => customers.calls.filter((call) => call.kind === kind);
   for (const kind of new Set(MIX)) {
