@@ -60,8 +60,13 @@ ensure_build_tools() {
     libclang-common-14-dev '/usr/lib/llvm-*/lib/clang/*/include/stddef.h'
 }
 
+# Puts npm and Node.js 20 or later on PATH. Debian 12 has Node.js 18, and its npm runs with no other.
 ensure_node() {
+  local folder
   ensure_packages nodejs node npm npm
+  (($(node -p 'parseInt(process.versions.node)') < 20)) || return 0
+  folder=$(npm_packages "$root/deploy/lib/node")/node_modules
+  PATH=$folder/node-linux-$(node -p process.arch)/bin:$folder/.bin:$PATH
 }
 
 # Sets `chromium` to the browser that the tests drive: the build without windows is about twice as fast.
