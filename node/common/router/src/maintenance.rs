@@ -192,13 +192,21 @@ async fn trim_histories(group: &GroupRuntime, at_ms: i64, turn: usize) {
     let until = Instant::now() + BUILD_TURN;
     loop {
         let pending = group.database().pending_history_trims(at_ms, is_short);
+        let pending = pending.map(|trims| {
+            let mut commands = Vec::new();
+            for (command, cleared) in trims {
+                if let Some(collection) = cleared {
+                    tracing::warn!(
+                        group = %group.id(),
+                        collection,
+                        "deleting a history because the disk is short; its changes can then be reverted only from a backup"
+                    );
+                }
+                commands.push(command);
+            }
+            commands
+        });
         let has_trimmed = propose(group, "shortening of a history", pending).await;
-        if has_trimmed && is_short {
-            tracing::warn!(
-                group = %group.id(),
-                "the disk is short, so large histories are deleted and their changes can no longer be undone"
-            );
-        }
         if !has_trimmed || Instant::now() >= until {
             return;
         }

@@ -39,7 +39,7 @@ pub use self::list::{DocumentChange, DocumentChanges, Operation, Operations, Ord
 pub use self::plan::{Candidate, Plan, Selection, Trigger, Undo};
 pub(crate) use self::record::{Recorder, begin, begin_all};
 pub use self::revert::{Conflict, Reason, Resolutions};
-pub(crate) use self::trim::pending as pending_trims;
+pub(crate) use self::trim::{PendingTrim, pending as pending_trims};
 pub use self::undo::{Counts, Reverted};
 use crate::apply::{Executed, Place};
 use crate::codec::{self, Magic};

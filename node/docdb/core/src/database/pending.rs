@@ -105,8 +105,13 @@ impl Database {
     }
 
     /// Commands that keep the histories of collections within their budget, or clear the large ones on a short disk.
+    /// Each of the latter comes with the name of its collection.
     #[doc(hidden)]
-    pub fn pending_history_trims(&self, now_ms: i64, is_disk_short: bool) -> Result<Vec<Vec<u8>>> {
+    pub fn pending_history_trims(
+        &self,
+        now_ms: i64,
+        is_disk_short: bool,
+    ) -> Result<Vec<history::PendingTrim>> {
         self.with_snapshot(&Budget::new(&|| false), now_ms, |snapshot| {
             history::pending_trims(snapshot, is_disk_short)
         })

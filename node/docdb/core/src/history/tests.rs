@@ -218,12 +218,16 @@ impl Shop {
         page.changes
     }
 
-    fn trim(&self, is_disk_short: bool) {
+    /// Returns the collections that lost their whole history.
+    fn trim(&self, is_disk_short: bool) -> Vec<String> {
         let database = &self.fixture.database;
         let pending = || database.pending_history_trims(self.now_ms.get(), is_disk_short);
-        while let Some(command) = pending().unwrap().pop() {
+        let mut cleared = Vec::new();
+        while let Some((command, collection)) = pending().unwrap().pop() {
             self.fixture.apply(&command);
+            cleared.extend(collection);
         }
+        cleared
     }
 
     fn pass(&self, ms: i64) {
@@ -492,9 +496,9 @@ fn the_budget_spares_small_histories_and_the_source_of_an_undo() {
     };
     shop.write(9, small).unwrap();
     shop.set(4, 0, &text("d"));
-    shop.trim(false);
+    assert!(shop.trim(false).is_empty());
     assert_eq!(shop.operations(COLLECTION, first(9)).len(), 3);
-    shop.trim(true);
+    assert_eq!(shop.trim(true), [format!("{ENV}/{COLLECTION}")]);
     assert_eq!(shop.changes_of(0), []);
     assert_eq!(shop.operations("small", first(9)).len(), 1);
     // An operation that goes on across the clearing is not whole.

@@ -27,8 +27,11 @@ const CLEARED_BYTES_MIN: u64 = 1 << 20;
 /// The longest pause between two writes of an operation that is still running.
 const OPERATION_PAUSE_MS_MAX: i64 = 60 * 1000;
 
+/// A command, and the collection whose whole history it deletes, if any, as `ENV/NAME`.
+pub(crate) type PendingTrim = (Vec<u8>, Option<String>);
+
 /// Commands that shorten histories. Proposing one twice deletes at most one step too many.
-pub(crate) fn pending(snapshot: &Snapshot<'_>, is_disk_short: bool) -> Result<Vec<Vec<u8>>> {
+pub(crate) fn pending(snapshot: &Snapshot<'_>, is_disk_short: bool) -> Result<Vec<PendingTrim>> {
     let before_ms = snapshot.now_ms - HISTORY_LIFE_MS;
     let mut histories: Vec<(&Collection, Header)> = Vec::new();
     let is_served = |one: &Collection| snapshot.catalog.residences.check(&one.env).is_ok();
@@ -52,10 +55,11 @@ pub(crate) fn pending(snapshot: &Snapshot<'_>, is_disk_short: bool) -> Result<Ve
             steps.push((*collection, Step::Trim { before_ms }));
         }
     }
-    let command = |(of, step): (&Collection, Step)| {
+    let command = |(of, step): (&Collection, Step)| -> Result<PendingTrim> {
         let collection = of.name.to_string();
+        let cleared = matches!(step, Step::Clear).then(|| format!("{}/{collection}", of.env));
         let op = WriteOp::History { collection, step };
-        manage::command(&of.env, snapshot.now_ms, op)
+        Ok((manage::command(&of.env, snapshot.now_ms, op)?, cleared))
     };
     steps.into_iter().take(STEPS_MAX).map(command).collect()
 }
