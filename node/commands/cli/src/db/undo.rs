@@ -2,7 +2,9 @@
 
 use clap::{Args, ValueEnum};
 use serde_json::{Value, json};
-use tonic::Code;
+use tonic::{Code, Status};
+use yunbase_base::call::RESOURCE_INSUFFICIENT;
+use yunbase_client::status::CODE;
 use yunbase_proto::{ListOperationsRequest, UndoConflict, UndoRequest, UndoResponse, UndoTrigger};
 
 use super::history::{decoded, encoded, print_reach};
@@ -227,10 +229,18 @@ async fn part(
             {
                 *connection = Connection::of_environment(target).await?;
             }
-            outcome => return Ok(outcome?),
+            outcome => return outcome.map_err(failure),
         }
     }
-    Ok(connection.undo(request.clone()).await?)
+    connection.undo(request.clone()).await.map_err(failure)
+}
+
+/// A full disk gives the same exit code as in the other commands that write documents.
+fn failure(status: Status) -> CliError {
+    match (status.metadata().get(CODE)).is_some_and(|code| code == RESOURCE_INSUFFICIENT) {
+        true => CliError::new(Exit::Unavailable, status.message()),
+        false => status.into(),
+    }
 }
 
 /// Sends all parts. `expected` is the number of documents, if a preview has counted them.
@@ -371,5 +381,21 @@ impl UndoArgs {
                 done.conflicts
             ),
         ))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_full_disk_exits_as_unavailable() {
+        let exit_of = |code: &'static str| {
+            let mut status = Status::resource_exhausted("refused");
+            status.metadata_mut().insert(CODE, code.parse().unwrap());
+            failure(status).exit
+        };
+        assert_eq!(exit_of(RESOURCE_INSUFFICIENT), Exit::Unavailable);
+        assert_eq!(exit_of("EXCEED_RATELIMIT"), Exit::Limit);
     }
 }
