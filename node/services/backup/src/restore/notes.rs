@@ -320,11 +320,8 @@ impl Restore {
             if !descends {
                 notes.extend(self.effects_of_another_key().await?);
             }
-            let (policy, text) = (
-                present.policy(),
-                "these policy settings return to their earlier values",
-            );
-            notes.extend(full_note("policy", text, self.policy_changes(&policy)));
+            let policy = present.policy();
+            notes.extend(self.policy_changes(&policy));
             notes.extend(self.differences().await?);
             let is_own_past = match is_own {
                 true => restored.origin.is_empty() || restored.origin == present.origin,
@@ -459,7 +456,8 @@ impl Restore {
         Ok(notes)
     }
 
-    fn policy_changes(&self, present: &Policy) -> Vec<String> {
+    /// The subjects are the names of the settings, and the text also has their values.
+    fn policy_changes(&self, present: &Policy) -> Option<RestoreNote> {
         let mut record = Settings::decode(&self.settings)
             .policy()
             .with_lists_of(present)
@@ -480,7 +478,15 @@ impl Restore {
             ![TRIGGERS, OUTSIDE_CALLS, FILES_URL].contains(name)
                 && present.value(name) != restored.value(name)
         });
-        names.into_iter().map(str::to_owned).collect()
+        let with_values = names.iter().map(|name| match restored.value(name) {
+            "" => format!("{name} (unset)"),
+            value => format!("{name}={}", value.replace(char::is_control, " ")),
+        });
+        let text = "these policy settings return to their earlier values";
+        let mut note = full_note("policy", text, with_values)?;
+        let subjects = names.into_iter().take(note.subjects.len());
+        note.subjects = subjects.map(str::to_owned).collect();
+        Some(note)
     }
 
     /// The enabled users of the backup that `env` does not have, and that were not erased.
