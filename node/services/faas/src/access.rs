@@ -45,7 +45,7 @@ fn denied(message: String) -> Failure {
 /// A refusal that names the `entry` with which the list of `function` would admit the call. `doctor` reads that entry.
 pub(crate) fn refusal(problem: &str, function: &str, entry: &str) -> Failure {
     let condition = match entry {
-        USERS => "it is safe for any user to call it".to_owned(),
+        USERS => "pages need it and it is safe for any user to call it".to_owned(),
         USERS_ANY_EVENT => "it checks SOURCE itself, or never acts on such an event".to_owned(),
         sender => format!("`{sender}` does not pass on a user's data as the event"),
     };
@@ -87,7 +87,11 @@ impl Parts {
         let verdict = self.verdict(&policy, call, sender);
         if verdict == Some(Verdict::Refused) {
             let caller = sender.map_or("users".to_owned(), |name| format!("`{name}`"));
-            let problem = format!("`{function}` does not accept calls from {caller}");
+            let mut problem = format!("`{function}` does not accept calls from {caller}");
+            let list = policy.callers(function);
+            if sender.is_none() && list.is_some_and(|list| list.admits(WECHAT)) {
+                problem.push_str(", because it is declared as a callback of WeChat");
+            }
             return Err(refusal(&problem, function, sender.unwrap_or(USERS)));
         }
         if let Some(admission) = self.admission.get() {
