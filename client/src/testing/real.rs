@@ -97,8 +97,9 @@ impl DevServer {
 impl Drop for DevServer {
     fn drop(&mut self) {
         // `dev` ends its nodes when it is asked to; killing it outright would leave them behind.
-        let signalled = Command::new("kill")
-            .arg(self.process.id().to_string())
+        // A minimal system has `kill` only as a built-in of the shell.
+        let signalled = Command::new("sh")
+            .args(["-c", &format!("kill {}", self.process.id())])
             .status();
         let begun = Instant::now();
         while signalled.is_ok()
