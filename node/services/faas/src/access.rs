@@ -32,6 +32,9 @@ use crate::record::{LogRecord, VersionRecord};
 const WITHOUT_NOTICE: &str = "YUNBASE_CALL_WITHOUT_NOTICE";
 /// The remedy in the worker's error for an undefined condition.
 const OPENID_REMEDY: &str = "set the variable OPENID_OPTIONAL to true";
+/// `doctor` recognizes these words, and then offers no edit that opens the function.
+const CALLBACK_REASON: &str =
+    ", because it is a callback of WeChat, through which users could forge payments";
 
 /// Whether the source text of `function` decides who may call it.
 fn is_guarded_by_source(policy: &Policy, function: &str) -> bool {
@@ -89,8 +92,8 @@ impl Parts {
             let caller = sender.map_or("users".to_owned(), |name| format!("`{name}`"));
             let mut problem = format!("`{function}` does not accept calls from {caller}");
             let list = policy.callers(function);
-            if sender.is_none() && list.is_some_and(|list| list.admits(WECHAT)) {
-                problem.push_str(", because it is declared as a callback of WeChat");
+            if list.is_some_and(|list| list.admits(WECHAT)) {
+                problem.push_str(CALLBACK_REASON);
             }
             return Err(refusal(&problem, function, sender.unwrap_or(USERS)));
         }

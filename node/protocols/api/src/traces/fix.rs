@@ -34,6 +34,12 @@ const UNCONDITIONAL: [&str; 3] = [
 ];
 /// How the part of a message begins that says how to allow the request.
 const WAYS_TO_OPEN: [&str; 2] = ["; an administrator can set", ". An operator can allow"];
+/// The refusals of calls that could pass for one of WeChat's.
+const FORGERIES: [&str; 3] = [
+    "an event from a client",
+    "from other events",
+    "is a callback of WeChat",
+];
 
 /// Sets `fix` and `subject`.
 pub(super) fn name(span: &mut Span) {
@@ -102,10 +108,7 @@ fn of(span: &Span) -> Option<(&'static str, &str)> {
         ErrorCode::PermissionDenied if message.starts_with("the rule `") => {
             (INVOKE_RULE, between(message, "to call `", '`')?)
         }
-        ErrorCode::PermissionDenied
-            if span.action == FUNCTION
-                && says(&["an event from a client", "from other events"]) =>
-        {
+        ErrorCode::PermissionDenied if span.action == FUNCTION && says(&FORGERIES) => {
             (KEEP_CLOSED, target)
         }
         ErrorCode::PermissionDenied if span.action == CONDITION => (OPENID_OPTIONAL, target),
